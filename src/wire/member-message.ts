@@ -26,7 +26,7 @@ const KNOWN = 0b1_1110;
 const EPOCH = 0x0a;
 const SEQUENCE = 0x10;
 const NAME = 0x1a;
-const STARTED_AT = 0x20;
+const UPTIME = 0x20;
 const ADDRESS = 0x2a;
 const TAGS = 0x32;
 const NEIGHBORS = 0x3a;
@@ -97,14 +97,14 @@ function readRecord(reader: ProtobufReader): MemberRecord {
   const tags: [string, string][] = [];
   let neighbors: string[] = [];
   let [name, epoch, address] = ['', '', ''];
-  let [startedAt, sequence, departure] = [0, 0, 0];
+  let [uptime, sequence, departure] = [0, 0, 0];
   let [choosesNeighbors, isDraining] = [false, false];
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === EPOCH) epoch = toHex(reader.view());
     else if (tag === SEQUENCE) sequence = reader.uint53();
     else if (tag === NAME) name = reader.name();
-    else if (tag === STARTED_AT) startedAt = reader.uint53();
+    else if (tag === UPTIME) uptime = reader.uint53();
     else if (tag === ADDRESS) address = reader.name();
     else if (tag === TAGS) tags.push(readTag(reader));
     else if (tag === NEIGHBORS) neighbors = splitEpochs(reader.view());
@@ -116,7 +116,7 @@ function readRecord(reader: ProtobufReader): MemberRecord {
   return {
     name,
     epoch,
-    startedAt,
+    uptime,
     sequence,
     address,
     tags: Object.freeze(Object.fromEntries(tags)),
@@ -178,7 +178,7 @@ function writeRecord(record: MemberRecord, target: Uint8Array, offset: number): 
   let end = writeBytesField(target, offset, EPOCH, hexToBytes(record.epoch));
   end = writeUintField(target, end, SEQUENCE, record.sequence);
   end = writeTextField(target, end, NAME, record.name);
-  end = writeUintField(target, end, STARTED_AT, record.startedAt);
+  end = writeUintField(target, end, UPTIME, record.uptime);
   end = writeTextField(target, end, ADDRESS, record.address);
   for (const [key, value] of Object.entries(record.tags)) {
     const body = beginLengthDelimitedField(target, end, TAGS);

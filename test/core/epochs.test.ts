@@ -244,6 +244,17 @@ test('the route to a node follows its latest epoch', () => {
   expect(node.node.routes.list()).toEqual([{ destination: 'Ann', nextHop: b, id: 1 }]);
 });
 
+test('the route to a node moves to an epoch that keeps publishing with an earlier clock, but not to a backlog', () => {
+  for (const isLive of [true, false]) {
+    const node = member().receive(a, message(1, 1));
+    for (let id = 1; id <= 5; id++)
+      node
+        .wait(2_000)
+        .receive(b, message(2, id, { publishedAt: VIRTUAL_EPOCH_MS - 3_600_000 + (isLive ? node.now : id) }));
+    expect(node.node.routes.list()).toMatchObject([{ destination: 'Ann', nextHop: isLive ? b : a }]);
+  }
+});
+
 describe('a node that is catching up with another origin', () => {
   const BOB = joinOrigin('Bob', epoch(1));
   const SECONDS = 400;
@@ -270,6 +281,12 @@ describe('a node that is catching up with another origin', () => {
 
   test.each([true, false])('waits for a previous epoch only while old messages arrive (old: %s)', (isOld) => {
     const node = member().receive(a, message(2, 1, after(1, 3)));
+    receiveFromBob(node, isOld, () => answerPolls(node, ann(1), 4, 1));
+    expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-3']);
+  });
+
+  test.each([true, false])('tells old messages from new messages despite a wrong clock (old: %s)', (isOld) => {
+    const node = member({ clockOffsetMs: isOld ? -3_600_000 : 3_600_000 }).receive(a, message(2, 1, after(1, 3)));
     receiveFromBob(node, isOld, () => answerPolls(node, ann(1), 4, 1));
     expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-3']);
   });

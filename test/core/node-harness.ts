@@ -2,7 +2,7 @@
 
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import { Node, type NodeOptions } from '../../src/core/node.js';
-import type { Outbox, Peer } from '../../src/core/protocol/context.js';
+import type { ClockWarning, Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
 import {
   isRumor,
@@ -18,6 +18,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { Random, type SecureRandom } from '../../src/core/protocol/random.js';
 import { type SettingName, type SettingValue, settings } from '../../src/core/protocol/settings.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { entryAt } from '../support/messages.js';
@@ -34,6 +35,7 @@ export interface NodeHarnessOptions {
   readonly cluster?: string | undefined;
   readonly strategy?: DisseminationFactory;
   readonly seed?: number;
+  readonly clockOffsetMs?: number;
   readonly settings?: Partial<Record<SettingName, SettingValue>>;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number | undefined;
@@ -86,11 +88,16 @@ function startingWithEpoch(epoch: string): SecureRandom {
 export class NodeHarness {
   readonly node: Node;
   now = 0;
+  /** Amount by which the node's wall clock is ahead, in milliseconds. A test may step the clock at any time. */
+  clockOffsetMs: number;
+  readonly clockWarnings: ClockWarning[] = [];
   private sent: SentPacket[] = [];
   private events: NodeEvent[] = [];
 
   constructor(options: NodeHarnessOptions = {}) {
+    this.clockOffsetMs = options.clockOffsetMs ?? 0;
     const outbox: Outbox = {
+      onClockWarning: (warning) => void this.clockWarnings.push(warning),
       send: (packet, to) => void this.sent.push({ packet, to }),
       sizeOf: encodedSize,
       wants: () => true,
@@ -117,6 +124,7 @@ export class NodeHarness {
       isSelf: (candidate) => candidate === SELF,
       connections: { address: '5000', addressOf: ({ port }) => `${port}`, open: (port) => peer(Number(port)) },
       now: 0,
+      toWall: (at) => VIRTUAL_EPOCH_MS + at + this.clockOffsetMs,
       memory: options.memory,
       storage: options.storage,
       membership: options.membership,

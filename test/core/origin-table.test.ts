@@ -147,6 +147,38 @@ describe('expiring origins', () => {
     expect(statuses).toBeLessThan(45);
   });
 
+  const YEAR_MS = 365 * 86_400_000;
+
+  test.each([
+    ['receiver', YEAR_MS],
+    ['publisher', -YEAR_MS],
+  ])('refused messages are reported, and arrive once the clock of the %s is corrected', (wrong, offsetMs) => {
+    const [publisher, receiver] = [member('Publisher', b), member('Receiver', a)];
+    const skewed = wrong === 'receiver' ? receiver : publisher;
+    skewed.clockOffsetMs = offsetMs;
+    connect(publisher.publish('one', 'two', 'three'), receiver, 4_000);
+    expect(receiver.log).toEqual([]);
+    expect(receiver.clockWarnings[0]).toMatchObject({ kind: 'expired', origin: expect.stringContaining('Publisher') });
+    skewed.clockOffsetMs = 0;
+    connect(publisher, receiver, 4_000);
+    expect([receiver.log.length, receiver.log]).toEqual([3, publisher.log]);
+  });
+
+  test.each([
+    ['behind and is then corrected', -YEAR_MS, 0],
+    ['stepped ahead and is then corrected', YEAR_MS, 0],
+    ['still behind', -YEAR_MS, -YEAR_MS],
+  ])('a joiner receives recent history from a relay whose clock is %s', (_, first, second) => {
+    const relay = member('Relay', b, { maxLogEntries: 2 });
+    relay.clockOffsetMs = Math.min(first, 0);
+    relay.receive(c, message(1, 0), message(2, 0), message(3, 0)).run((core) => core.removePeer(c));
+    relay.clockOffsetMs = first;
+    relay.wait(3_000).clockOffsetMs = second;
+    const joiner = member('New', a).wait(3_000);
+    connect(relay.clear(), joiner.clear(), 5_000);
+    expect(joiner.log.slice(-2)).toEqual([`${ANN} 2 m2`, `${ANN} 3 m3`]);
+  });
+
   test('a joiner receives the old messages of an origin that is still active', () => {
     const old = member('Old', b).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));
     old.wait(2 * AGE_MS).receive(c, message(5, 2 * AGE_MS));

@@ -15,6 +15,7 @@ import {
 import { type MemberRecord, memberAck } from '../../src/core/protocol/member.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './node-harness.js';
 
@@ -238,7 +239,20 @@ describe('a full member', () => {
 });
 
 describe('a link', () => {
-  test('stays up while the neighbor echoes new stamps, with keepalives of at most 16 bytes', () => {
+  test.each([-60_000, -5_000, 0, 5_000, 60_000])('warns only about a large clock skew (%i ms)', (offsetMs) => {
+    const node = linked();
+    const times: number[] = [];
+    for (let second = 1; second <= 20; second++) {
+      const { stamp, time } = lastKeepalive(node.wait(1_000));
+      if (time > 0) times.push(Math.ceil((time - VIRTUAL_EPOCH_MS) / 1_000));
+      const theirs = second === 10 ? VIRTUAL_EPOCH_MS + node.now + offsetMs : 0;
+      node.receive(a, keepalive(second, stamp, 0, KeepaliveType.plain, theirs));
+    }
+    expect(times).toEqual([1, 16]);
+    expect(node.clockWarnings).toEqual(Math.abs(offsetMs) > 10_000 ? [{ kind: 'skew', neighbor: 'n1', offsetMs }] : []);
+  });
+
+  test('stays up while the neighbor echoes new stamps, with keepalives of at most 16 bytes without the time', () => {
     const node = linked();
     for (let second = 1; second <= 10; second++)
       node.receive(a, keepalive(second, lastKeepalive(node.wait(1_000)).stamp, 0));

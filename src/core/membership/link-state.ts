@@ -11,8 +11,6 @@ export interface MembershipContext extends Context {
   readonly settings: Settings;
   /** Current time, in Unix milliseconds. */
   readonly wallTime: number;
-  /** Time at which the node started, in Unix milliseconds. */
-  readonly wallStartTime: number;
 }
 
 /** The member at the other end of an established link. */

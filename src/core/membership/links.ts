@@ -30,6 +30,11 @@ export interface MemberLink extends LinkedMember {
   probedAt: number;
 }
 
+/** Interval at which a keepalive includes the wall clock, in milliseconds. The other keepalives stay small. */
+const CLOCK_INTERVAL_MS = 15_000;
+/** Maximum difference between the clocks of two neighbors that causes no warning, in milliseconds. */
+const MAX_SKEW_MS = 10_000;
+
 /** Why a link ended. */
 export type LinkEnd = 'timeout' | 'closed';
 
@@ -42,6 +47,8 @@ export class MemberLinks {
   /** Time without a confirmation after which a link is probed, in milliseconds. */
   private readonly probeDelay: number;
   private readonly probeInterval: number;
+  /** Time from which the next keepalive on each link includes the wall clock. A new link has no entry. */
+  private readonly clockDueAt = new WeakMap<MemberLink, number>();
 
   /** @param onEnd Called when a link has timed out or the neighbor has closed it. Must delete the link. */
   constructor(
@@ -94,7 +101,7 @@ export class MemberLinks {
   }
 
   /** Processes a neighbor's keepalive. Returns false if the keepalive is forged or older than a previous one. */
-  receive(link: MemberLink, { stamp, echo, hash, type }: Keepalive): boolean {
+  receive(link: MemberLink, { stamp, echo, hash, type, time }: Keepalive): boolean {
     const { now, settings } = this.context;
     const { tick } = this.stamps;
     const age = ticksBetween(echo, link.offset + tick);
@@ -109,6 +116,7 @@ export class MemberLinks {
     if (isRecent && stamp !== link.stamp) {
       link.confirmedAt = now;
       link.lostTime = 0;
+      if (time > 0) this.checkClock(link, time, age * STAMP_TICK_MS);
     }
     link.echoedTick = tick - age;
     link.stamp = stamp;
@@ -117,9 +125,24 @@ export class MemberLinks {
     return true;
   }
 
-  send(link: MemberLink, type: number): void {
+  /** Warns if a neighbor's clock differs from this node's. The keepalive was in transit for at most `maxDelayMs`. */
+  private checkClock({ name }: MemberLink, time: number, maxDelayMs: number): void {
+    const offsetMs = time - this.context.wallTime;
+    if (offsetMs > MAX_SKEW_MS || offsetMs < -MAX_SKEW_MS - maxDelayMs)
+      this.context.outbox.onClockWarning?.({ kind: 'skew', neighbor: name, offsetMs });
+  }
+
+  /** Returns the time for a periodic keepalive, or 0 if the link has carried the time recently. */
+  private takeTime(link: MemberLink): number {
+    const { now, wallTime } = this.context;
+    if (now < (this.clockDueAt.get(link) ?? now)) return 0;
+    this.clockDueAt.set(link, now + CLOCK_INTERVAL_MS);
+    return Math.max(1, wallTime);
+  }
+
+  send(link: MemberLink, type: number, time = 0): void {
     const stamp = (link.offset + this.stamps.tick) % SHORT_STAMP_RANGE;
-    this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type), link.peer);
+    this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type, time), link.peer);
   }
 
   /**
@@ -160,7 +183,7 @@ export class MemberLinks {
       if (now >= this.probeTimeOf(link)) {
         link.probedAt = now;
         this.send(link, KeepaliveType.probe);
-      } else if (isKeepaliveDue) this.send(link, KeepaliveType.plain);
+      } else if (isKeepaliveDue) this.send(link, KeepaliveType.plain, this.takeTime(link));
       next = Math.min(next, expiresAt, this.probeTimeOf(link));
     }
     return next;

@@ -23,9 +23,10 @@
 // members that have died meanwhile. A stale record therefore becomes live only after it has been reachable for
 // `failureDelay`. A newer record needs no such delay.
 //
-// Name conflicts: if two epochs of a name stay live for one detection time, the earlier starter keeps publishing new
-// records, and the later starter leaves when it receives one. Reachability alone proves nothing: the previous run of a
-// restarted node stays reachable for longer if one of its neighbors crashes too.
+// Name conflicts: if two epochs of a name stay live for one detection time, both publish their uptimes, which do not
+// depend on wall clocks. The earlier starter keeps publishing new records, and the later starter leaves when it
+// receives one. A member's published uptime never decreases, so at most one of the two leaves. Reachability alone proves
+// nothing: the previous run of a restarted node stays reachable for longer if one of its neighbors crashes too.
 //
 // Forced leave: on request, a node publishes the departure of a member that is not alive. If the member is running after
 // all, it replaces that record like any other record that it did not publish.
@@ -90,6 +91,8 @@ export class MemberTable implements LinkState, Timer {
   private nextExpiryAt = NEVER;
   private leaveDeadline = NEVER;
   private defendedAt = -NEVER;
+  private uptimePublishedAt = -NEVER;
+  private readonly startedAt: number;
   private firstRefusalAt: number | undefined;
 
   constructor(
@@ -100,7 +103,7 @@ export class MemberTable implements LinkState, Timer {
     const own: MemberRecord = {
       name: context.name,
       epoch: epochOf(context.origin),
-      startedAt: Math.max(0, Math.floor(context.wallStartTime)),
+      uptime: 0,
       sequence: 1,
       address: connections.address,
       tags,
@@ -108,6 +111,7 @@ export class MemberTable implements LinkState, Timer {
       choosesNeighbors: false,
       departure: undefined,
     };
+    this.startedAt = context.now;
     this.store = new RecordStore(own, context.now);
     this.members = new MemberList(context, this.store);
     this.health = new LocalHealth(context.settings.linkTimeout);
@@ -472,21 +476,23 @@ export class MemberTable implements LinkState, Timer {
     return undefined;
   }
 
-  /** Proves to a later epoch of this node's name that this node is running. Returns the same as `settle`. */
+  /** Publishes the uptime for a rival epoch, and then proves that this node is running. Returns the same as `settle`. */
   private defendName(rival: MemberEntry, now: number): number {
-    if (startedLater(this.self, rival.record)) return NEVER;
+    const hasPublishedUptime = this.uptimePublishedAt >= rival.since;
+    if (hasPublishedUptime && startedLater(this.self, rival.record)) return NEVER;
     const interval = this.context.settings.keepaliveInterval / 4;
     const dueAt = Math.max(rival.since + this.detectionTime, this.defendedAt + interval);
     if (now < dueAt) return dueAt;
     this.defendedAt = now;
-    this.publish({});
+    if (!hasPublishedUptime) this.uptimePublishedAt = now;
+    this.publish({ uptime: Math.ceil(this.uptimePublishedAt - this.startedAt) });
     return now + interval;
   }
 
   /** Returns whether an entry whose record has just changed has the better claim to this node's name. */
   private hasLostNameTo({ record, isLive, since }: MemberEntry): boolean {
     if (record.name !== this.self.name || record.departure !== undefined || !isLive) return false;
-    return startedLater(this.self, record) && this.context.now >= since + this.detectionTime;
+    return this.uptimePublishedAt >= since && startedLater(this.self, record);
   }
 
   private change(entry: MemberEntry, reason: StateChange): void {

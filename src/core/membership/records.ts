@@ -37,9 +37,9 @@ export function infoOf(record: MemberRecord): RecordInfo {
 }
 
 function examine(record: MemberRecord): RecordInfo {
-  const { name, epoch, startedAt, sequence, address, tags, neighbors, choosesNeighbors, departure = '' } = record;
+  const { name, epoch, uptime, sequence, address, tags, neighbors, choosesNeighbors, departure = '' } = record;
   const pairs = formatTags(tags);
-  const fields = [epoch, sequence, name, startedAt, address, neighbors.join(''), choosesNeighbors, departure, ...pairs];
+  const fields = [epoch, sequence, name, uptime, address, neighbors.join(''), choosesNeighbors, departure, ...pairs];
   if (record.isDraining) fields.push('draining');
   const variableBytes = utf8Length(name) + utf8Length(address) + sizeOfTags(tags) + EPOCH_BYTES * neighbors.length;
   return {
@@ -74,7 +74,7 @@ export function compareRecords(a: MemberRecord, b: MemberRecord): number {
 
 /** Returns whether `a` must leave if it has the same name as `b`. For two epochs, exactly one order returns true. */
 export function startedLater(a: MemberRecord, b: MemberRecord): boolean {
-  return a.startedAt === b.startedAt ? a.epoch > b.epoch : a.startedAt > b.startedAt;
+  return a.uptime === b.uptime ? a.epoch > b.epoch : a.uptime < b.uptime;
 }
 
 export function listsNeighbor({ neighbors }: MemberRecord, epoch: string): boolean {

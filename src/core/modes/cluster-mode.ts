@@ -3,6 +3,7 @@
 // epoch (epoch-index.ts), removes old epochs (origin-expiry.ts), and hides retried requests (retry-filter.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
+import type { Membership } from '../membership/membership.js';
 import type { Mode, PublishedRequest } from '../mode.js';
 import type { Content } from '../protocol/content.js';
 import {
@@ -34,6 +35,12 @@ import { EpochOrder, type EpochOrderHost } from './epoch-order.js';
 import { OriginExpiry } from './origin-expiry.js';
 import { RetryFilter } from './retry-filter.js';
 
+/** The parts of `Broadcast` that `ClusterMode` uses. */
+interface ClusterModeHost extends EpochOrderHost {
+  readonly membership: Membership | undefined;
+  issueRoute(): void;
+}
+
 /** The rules of one run of a node in a cluster. */
 export class ClusterMode implements Mode {
   readonly origin: string;
@@ -52,14 +59,14 @@ export class ClusterMode implements Mode {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly host: EpochOrderHost,
+    private readonly host: ClusterModeHost,
     readonly cluster: string,
   ) {
     const { context, settings } = parts;
     validateClusterNodeName(context.name);
     this.origin = joinOrigin(context.name, drawEpoch(context.secureRandom(`epoch at ${context.now}`)));
     this.epochs = new EpochIndex(parts);
-    this.expiry = settings.originExpiry > 0 ? new OriginExpiry(parts) : undefined;
+    this.expiry = settings.originExpiry > 0 ? new OriginExpiry(parts, () => host.issueRoute()) : undefined;
   }
 
   start(restored: RestoredState | undefined): void {
@@ -122,6 +129,7 @@ export class ClusterMode implements Mode {
 
   endIteration(): void {
     this.order?.release();
+    this.expiry?.checkClock();
   }
 
   /** Reports a name conflict if another epoch of this node's name has published since this node started. */
@@ -138,7 +146,11 @@ export class ClusterMode implements Mode {
   }
 
   findLatest(name: string): Origin | undefined {
-    return this.epochs.findLatest(name);
+    const latest = this.epochs.findLatest(name);
+    if (latest === undefined || !this.epochs.hasSeveral(name)) return latest;
+    // The member table knows the running epoch without comparing publication times.
+    const member = this.host.membership?.find(name);
+    return (member?.state === 'alive' ? this.parts.rumors.find(joinOrigin(name, member.epoch)) : undefined) ?? latest;
   }
 
   /** Each restart adds an entry to the version vector. A fingerprint keeps idle traffic constant. */

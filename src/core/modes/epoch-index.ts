@@ -1,7 +1,8 @@
 // Finds the origins of a node name in a cluster, where each run of a node is a separate origin.
 //
 // Epochs are random and therefore have no order. A node's latest epoch is the one that published most recently. If the
-// node's clock was set back, an epoch still replaces the epoch that its first message names as the previous one.
+// node's clock was set back, an epoch still replaces the epoch that its first message names as the previous one. Two
+// epochs may have used different clocks, so an epoch also takes over if it keeps publishing while the latest is silent.
 
 import type { NodeComponents } from '../delivery/components.js';
 import { epochOf, nodeNameOf } from '../protocol/epoch.js';
@@ -13,7 +14,14 @@ interface NodeEpochs {
   latest: Origin;
   /** Publication time of the newest rumor of `latest` in Unix milliseconds, or 0 if it is unknown. */
   publishedAt: number;
+  /** The first rumor of another epoch since the last rumor of `latest`, with its monotonic arrival time. */
+  rival?: { readonly origin: Origin; readonly time: number; readonly arrivedAt: number } | undefined;
 }
+
+/** Time for which only another epoch must publish to replace the latest epoch, in milliseconds. */
+const TAKEOVER_MS = 5_000;
+/** Maximum difference between the interval at which two live rumors were published and arrived, in milliseconds. */
+const MAX_JITTER_MS = 1_000;
 
 /** An index of the origin table by node name. */
 export class EpochIndex {
@@ -29,6 +37,10 @@ export class EpochIndex {
   /** Returns the origin of the named node's latest known epoch. */
   findLatest(name: string): Origin | undefined {
     return this.byName.get(name)?.latest;
+  }
+
+  hasSeveral(name: string): boolean {
+    return (this.byName.get(name)?.origins.size ?? 0) > 1;
   }
 
   add(origin: Origin): void {
@@ -53,8 +65,21 @@ export class EpochIndex {
     // A time in the future would keep an epoch the latest one long after it has ended.
     const publishedAt = Math.min(time ?? 0, this.parts.wallTime);
     const isSuccessor = origin.name === this.parts.context.origin || previous?.epoch === epochOf(epochs.latest.name);
-    if (publishedAt < epochs.publishedAt && !isSuccessor) return;
+    if (origin === epochs.latest) epochs.rival = undefined;
+    const isLater = isSuccessor || publishedAt >= epochs.publishedAt;
+    if (!isLater && (origin === epochs.latest || time === undefined || !this.isRunning(epochs, origin, time))) return;
+    epochs.rival = undefined;
     epochs.latest = origin;
     epochs.publishedAt = publishedAt;
+  }
+
+  /** Returns whether an epoch's rumors have been arriving at the pace of their publication, which a backlog does not. */
+  private isRunning(epochs: NodeEpochs, origin: Origin, time: number): boolean {
+    const { now } = this.parts.context;
+    const { rival } = epochs;
+    if (rival?.origin === origin && Math.abs(now - rival.arrivedAt - (time - rival.time)) <= MAX_JITTER_MS)
+      return now - rival.arrivedAt >= TAKEOVER_MS;
+    epochs.rival = { origin, time, arrivedAt: now };
+    return false;
   }
 }

@@ -28,8 +28,6 @@ interface HeldMessage {
   /** The origin of the previous epoch, and the message's description of that epoch. */
   readonly previous: string;
   readonly link: PreviousEpoch;
-  /** Time at which the wait began, in Unix milliseconds. */
-  readonly heldAt: number;
   /** This node's next ID for `previous` at the last poll. */
   nextId: number;
   /** Number of polls that a neighbor has answered since `nextId` last changed, or the node was last catching up. */
@@ -79,7 +77,6 @@ export class EpochOrder implements Timer {
       from,
       previous,
       link,
-      heldAt: this.parts.wallTime,
       nextId,
       polls: 0,
       offeredAtPoll: 0,
@@ -118,8 +115,8 @@ export class EpochOrder implements Timer {
   fire(now: number): void {
     // In a chain of held messages, only the oldest epoch is missing. The others wait for it.
     const waiting = [...this.held.values()].filter(({ previous }) => !this.held.has(previous));
-    const oldestAccepted = (this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log)).sample();
-    for (const message of waiting) if (this.hasTimedOut(message, oldestAccepted < message.heldAt)) this.giveUp(message);
+    const isCatchingUp = (this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log, this.parts.wallTime)).sample();
+    for (const message of waiting) if (this.hasTimedOut(message, isCatchingUp)) this.giveUp(message);
     this.poll(waiting.filter(({ rumor }) => this.held.has(rumor.origin)));
     this.release();
     // If no message is waiting for a missing epoch, the remaining ones are forged and name each other.

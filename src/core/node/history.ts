@@ -50,9 +50,7 @@ interface Wait {
   /** The first ID that this node wants. It exceeds `missingId` only if the node declines older history. */
   readonly wantedId: number;
   readonly openedAt: number;
-  /** The value of `openedAt` in Unix milliseconds. */
-  readonly wallOpenedAt: number;
-  /** Time at which the node was last catching up with messages that are older than the wait, or else `openedAt`. */
+  /** Time at which the node was last catching up with older messages, or else `openedAt`. */
   busyAt: number;
   /** Start of the fetch phase, or undefined during the query phase. */
   fetchingSince: number | undefined;
@@ -246,7 +244,6 @@ export class History implements Timer {
       missingId,
       wantedId,
       openedAt: now,
-      wallOpenedAt: this.parts.wallTime,
       busyAt: now,
       fetchingSince: undefined,
       dueAt: now,
@@ -264,8 +261,8 @@ export class History implements Timer {
    * then, it absorbs further offers, which would otherwise restart the queries after every step of a long catch-up.
    */
   fire(now: number): void {
-    const oldestAccepted = (this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log)).sample();
-    for (const wait of this.waits.values()) if (oldestAccepted < wait.wallOpenedAt) wait.busyAt = now;
+    this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log, this.parts.wallTime);
+    if (this.catchUp.sample()) for (const wait of this.waits.values()) wait.busyAt = now;
     const due = [...this.waits.values()].filter(({ dueAt }) => dueAt <= now);
     for (const wait of due) {
       if (this.nextIdOf(wait.origin) === wait.missingId) this.advance(wait);

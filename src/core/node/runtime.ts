@@ -10,7 +10,7 @@ import type { FileHost } from '../files/file-host.js';
 import type { MembershipOptions } from '../membership/membership.js';
 import type { Mode } from '../mode.js';
 import { Peers, type RemovalListener } from '../peers/peers.js';
-import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from '../protocol/context.js';
+import type { ClockWarning, Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from '../protocol/context.js';
 import type { EventKind, NodeEvent } from '../protocol/events.js';
 import type { LimitName } from '../protocol/limits.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
@@ -184,6 +184,10 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
 
   onLimit(name: LimitName): void {
     this.host.onLimit?.(name);
+  }
+
+  onClockWarning(warning: ClockWarning): void {
+    this.host.onClockWarning?.(warning);
   }
 }
 

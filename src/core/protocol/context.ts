@@ -24,7 +24,16 @@ export interface Outbox {
   emit(event: NodeEvent): void;
   /** Reports that the node dropped or evicted data because of a limit. Absent if the host does not monitor limits. */
   onLimit?(name: LimitName): void;
+  /** Reports a sign of a wrong clock. Absent if the host has no log. */
+  onClockWarning?(warning: ClockWarning): void;
 }
+
+/** A sign that this node's clock or another node's clock is wrong. */
+export type ClockWarning =
+  /** A neighbor's clock is ahead of this node's clock by `offsetMs`, or behind if the value is negative. */
+  | { readonly kind: 'skew'; readonly neighbor: string; readonly offsetMs: number }
+  /** The node refused an origin, because a rumor was published `ageMs` ago according to this node's clock. */
+  | { readonly kind: 'expired'; readonly origin: string; readonly ageMs: number };
 
 /** An `Outbox` that enforces the amplification limit on packets to unvalidated peers. */
 export interface GuardedOutbox extends Outbox {

@@ -50,8 +50,8 @@ export const LIMITS = {
    */
   discoveredPeerOrigins: 16_384,
   /**
-   * Maximum time by which a publication time may be ahead of the node's clock without a warning, in milliseconds. Any
-   * time in the future counts as the time of arrival.
+   * Maximum time by which a publication time may be ahead of the node's clock without a warning, in milliseconds. Such
+   * a message ages from the time of its arrival.
    */
   clockSkewMs: 600_000,
   /**

@@ -63,6 +63,8 @@ export interface Keepalive {
   /** Hash of the sender's member table. */
   readonly hash: number;
   readonly type: number;
+  /** The sender's clock in Unix milliseconds, or 0 if the keepalive omits it. */
+  readonly time: number;
 }
 
 export type LinkPacket = Handshake | Keepalive;
@@ -88,8 +90,14 @@ export function handshake(
   return { kind: 'handshake', type, stamp, echo, ...NO_DETAILS, ...details };
 }
 
-export function keepalive(stamp: number, echo: number, hash: number, type: number = KeepaliveType.plain): Keepalive {
-  return { kind: 'keepalive', stamp, echo, hash, type };
+export function keepalive(
+  stamp: number,
+  echo: number,
+  hash: number,
+  type: number = KeepaliveType.plain,
+  time = 0,
+): Keepalive {
+  return { kind: 'keepalive', stamp, echo, hash, type, time };
 }
 
 export function isLinkPacket(packet: { readonly kind: string }): packet is LinkPacket {

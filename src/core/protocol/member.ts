@@ -58,8 +58,11 @@ export interface MemberRecord {
   readonly name: string;
   /** Identifies the member. Epochs are random, so no two runs of any nodes have the same epoch. */
   readonly epoch: string;
-  /** Start time according to the member's clock, in Unix milliseconds. Decides name conflicts. */
-  readonly startedAt: number;
+  /**
+   * Time for which the member had been running when it last detected another member with its name, in milliseconds, or
+   * 0 if it never has. Decides name conflicts.
+   */
+  readonly uptime: number;
   /** Version of the record, starting at 1. A record replaces the records of its epoch that have lower numbers. */
   readonly sequence: number;
   readonly address: string;

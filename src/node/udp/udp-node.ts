@@ -32,6 +32,7 @@ import { describeRemainingMessages } from '../control/drain-report.js';
 import type { DiskWithSyncHook, FileControl, JoinOptions, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
 import type { LimitMonitor } from '../limit-monitor.js';
+import { createClockWarner } from '../logging/clock-warnings.js';
 import { createClusterWarner } from '../logging/cluster-warnings.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { StallLogger } from '../logging/stall-logger.js';
@@ -415,6 +416,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
         send: (datagram, to) => (to instanceof ProbePeer ? to.send(datagram) : this.path.send(datagram, to as UdpPeer)),
         wakeAt: (deadline) => this.flushScheduler.wakeAt(deadline),
         onLimit: (name) => this.limits.record(name),
+        onClockWarning: createClockWarner(this.parts.report),
       },
       isSelf: (peer) => (peer as UdpPeer).isSelf,
       connections: {

@@ -272,6 +272,26 @@ describe('names', () => {
     expect(takeChanges(a)).toEqual(['b joined']);
   });
 
+  test.each([-1e10, 1e10])('makes the later member leave if its clock is off by %i ms', (clockOffsetMs) => {
+    const network = new TableNetwork();
+    const [first, a] = network.chain('twin', 'a');
+    const second = network.add('twin', 'elsewhere', clockOffsetMs);
+    network.link(a, second);
+    network.run(5_000);
+    expect([first.table.hasLeft, second.table.hasLeft]).toEqual([false, true]);
+  });
+
+  test('does not decide a second name conflict by the uptime from the first conflict', () => {
+    const network = new TableNetwork();
+    const [first, a] = network.chain('twin', 'a');
+    const [second, third] = [network.add('twin'), network.add('twin')];
+    for (const rival of [second, third]) {
+      network.link(a, rival);
+      network.run(20_000);
+    }
+    expect([first, second, third].map(({ table }) => table.hasLeft)).toEqual([false, true, true]);
+  });
+
   test.each(SEEDS)('makes exactly one member leave if both started at the same time (seed %i)', (seed) => {
     const network = new TableNetwork(seed);
     const twins = network.chain('twin', 'twin');
@@ -338,7 +358,7 @@ describe('tags', () => {
     const record: MemberRecord = {
       ...self,
       sequence: Number.MAX_SAFE_INTEGER,
-      startedAt: Number.MAX_SAFE_INTEGER,
+      uptime: Number.MAX_SAFE_INTEGER,
       tags: { ['k'.repeat(200)]: 'v'.repeat(200) },
       neighbors: Array.from({ length: 20 }, () => network.drawEpoch()),
       choosesNeighbors: true,

@@ -48,7 +48,7 @@ export class TableNetwork {
     this.settings = settings(changes);
   }
 
-  add(name: string, address = `host${this.nodes.length}`): TableNode {
+  add(name: string, address = `host${this.nodes.length}`, clockOffsetMs = 0): TableNode {
     const clock = (): number => this.now;
     const [events, limits]: [NodeEvent[], LimitName[]] = [[], []];
     const context: MembershipContext = {
@@ -58,9 +58,8 @@ export class TableNetwork {
         return clock();
       },
       get wallTime() {
-        return VIRTUAL_EPOCH_MS + clock();
+        return VIRTUAL_EPOCH_MS + clock() + clockOffsetMs;
       },
-      wallStartTime: VIRTUAL_EPOCH_MS + this.now,
       random: this.random,
       secureRandom: () => this.random,
       settings: this.settings,

@@ -157,7 +157,7 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
     .map(([content, sender, wantsName]) => ({ kind: 'introduction', name: sender, wantsName, content }) as const),
   fc.tuple(uint32, name, uint32).map((fields) => routeRequest(...fields)),
   uint32.map(routeReply),
-  fc.tuple(uint32, uint32, uint32, uint32).map((fields) => keepalive(...fields)),
+  fc.tuple(uint32, uint32, uint32, uint32, fc.maxSafeNat()).map((fields) => keepalive(...fields)),
   fc
     .tuple(uint32, fc.maxSafeNat(), fc.maxSafeNat(), name, uint32, fc.array(name, { maxLength: 3 }))
     .map(([type, stamp, echo, text, flags, referrals]) =>
@@ -202,7 +202,7 @@ const memberRecord = fc
     {
       name,
       epoch: memberEpoch,
-      startedAt: fc.maxSafeNat(),
+      uptime: fc.maxSafeNat(),
       sequence: fc.maxSafeNat(),
       address: name,
       tags: fc.dictionary(fc.constantFrom('role', 'zone'), name, { noNullPrototype: true }),

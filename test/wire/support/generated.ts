@@ -77,8 +77,10 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
       return { ...empty, fragment: omitKind(packet) };
     case 'pathProbe':
       return { ...empty, pathProbe: omitKind(packet) };
-    case 'keepalive':
-      return { ...empty, keepalive: omitDefaults(omitKind(packet)) };
+    case 'keepalive': {
+      const { time, ...fields } = omitKind(packet);
+      return { ...empty, keepalive: { ...omitDefaults(fields), ...(time > 0 && { time: BigInt(time) }) } };
+    }
     case 'handshake': {
       const { stamp, echo, referrals, ...fields } = omitKind(packet);
       return {
@@ -138,7 +140,7 @@ function memberRecordOf({ choosesNeighbors, isDraining, departure, ...record }: 
     ...record,
     epoch: hexToBytes(record.epoch),
     sequence: BigInt(record.sequence),
-    startedAt: BigInt(record.startedAt),
+    uptime: BigInt(record.uptime),
     tags: Object.entries(record.tags).map(([key, value]) => ({ key, value })),
     neighbors: hexToBytes(record.neighbors.join('')),
     ...(choosesNeighbors && { choosesNeighbors }),
