@@ -36,7 +36,7 @@ export const GOSSIP_SCHEMA = {
     1: ['epoch', 'bytes'],
     2: ['sequence', 'uint53'],
     3: ['name', 'text'],
-    4: ['started_at', 'uint53'],
+    4: ['uptime', 'uint53'],
     5: ['address', 'text'],
     6: ['tags', 'MemberTag'],
     7: ['neighbors', 'bytes'],
@@ -225,6 +225,7 @@ export const GOSSIP_SCHEMA = {
     2: ['echo', 'uint32'],
     3: ['hash', 'uint32'],
     4: ['type', 'uint32'],
+    9: ['time', 'uint53'],
   },
   Fragment: {
     1: ['id', 'uint32'],

@@ -177,8 +177,11 @@ export interface MemberRecord {
   name?:
     | string
     | undefined;
-  /** The time at which the member started, in Unix milliseconds. */
-  startedAt?:
+  /**
+   * The time for which the member had been running when it last detected another member with its name, in
+   * milliseconds, or 0 if it never has. The member with the higher value keeps the name.
+   */
+  uptime?:
     | bigint
     | undefined;
   /** The member's gossip address. */
@@ -871,7 +874,11 @@ export interface Keepalive {
     | number
     | undefined;
   /** The purpose: 0 for a periodic keepalive or a reply, 1 to request an immediate reply, and 2 to close the link. */
-  type?: number | undefined;
+  type?:
+    | number
+    | undefined;
+  /** The sender's clock, in Unix milliseconds. Most keepalives omit it. It is used only to warn about clock skew. */
+  time?: bigint | undefined;
 }
 
 /**
@@ -1599,7 +1606,7 @@ function createBaseMemberRecord(): MemberRecord {
     epoch: undefined,
     sequence: undefined,
     name: undefined,
-    startedAt: undefined,
+    uptime: undefined,
     address: undefined,
     tags: [],
     neighbors: undefined,
@@ -1623,11 +1630,11 @@ export const MemberRecord: MessageFns<MemberRecord> = {
     if (message.name !== undefined) {
       writer.uint32(26).string(message.name);
     }
-    if (message.startedAt !== undefined) {
-      if (BigInt.asUintN(64, message.startedAt) !== message.startedAt) {
-        throw new globalThis.Error("value provided for field message.startedAt of type uint64 too large");
+    if (message.uptime !== undefined) {
+      if (BigInt.asUintN(64, message.uptime) !== message.uptime) {
+        throw new globalThis.Error("value provided for field message.uptime of type uint64 too large");
       }
-      writer.uint32(32).uint64(message.startedAt);
+      writer.uint32(32).uint64(message.uptime);
     }
     if (message.address !== undefined) {
       writer.uint32(42).string(message.address);
@@ -1692,7 +1699,7 @@ export const MemberRecord: MessageFns<MemberRecord> = {
               break;
             }
 
-            message.startedAt = reader.uint64() as bigint;
+            message.uptime = reader.uint64() as bigint;
             continue;
           }
           case 5: {
@@ -1760,11 +1767,7 @@ export const MemberRecord: MessageFns<MemberRecord> = {
       epoch: isSet(object.epoch) ? bytesFromBase64(object.epoch) : undefined,
       sequence: isSet(object.sequence) ? BigInt(object.sequence) : undefined,
       name: isSet(object.name) ? globalThis.String(object.name) : undefined,
-      startedAt: isSet(object.startedAt)
-        ? BigInt(object.startedAt)
-        : isSet(object.started_at)
-        ? BigInt(object.started_at)
-        : undefined,
+      uptime: isSet(object.uptime) ? BigInt(object.uptime) : undefined,
       address: isSet(object.address) ? globalThis.String(object.address) : undefined,
       tags: globalThis.Array.isArray(object?.tags) ? object.tags.map((e: any) => MemberTag.fromJSON(e)) : [],
       neighbors: isSet(object.neighbors) ? bytesFromBase64(object.neighbors) : undefined,
@@ -1789,8 +1792,8 @@ export const MemberRecord: MessageFns<MemberRecord> = {
     if (message.name !== undefined) {
       obj.name = message.name;
     }
-    if (message.startedAt !== undefined) {
-      obj.startedAt = message.startedAt.toString();
+    if (message.uptime !== undefined) {
+      obj.uptime = message.uptime.toString();
     }
     if (message.address !== undefined) {
       obj.address = message.address;
@@ -1823,9 +1826,7 @@ export const MemberRecord: MessageFns<MemberRecord> = {
       ? BigInt(object.sequence)
       : undefined;
     message.name = object.name ?? undefined;
-    message.startedAt = (object.startedAt !== undefined && object.startedAt !== null)
-      ? BigInt(object.startedAt)
-      : undefined;
+    message.uptime = (object.uptime !== undefined && object.uptime !== null) ? BigInt(object.uptime) : undefined;
     message.address = object.address ?? undefined;
     message.tags = object.tags?.map((e) => MemberTag.fromPartial(e)) || [];
     message.neighbors = object.neighbors ?? undefined;
@@ -5548,7 +5549,7 @@ export const Handshake: MessageFns<Handshake> = {
 };
 
 function createBaseKeepalive(): Keepalive {
-  return { stamp: undefined, echo: undefined, hash: undefined, type: undefined };
+  return { stamp: undefined, echo: undefined, hash: undefined, type: undefined, time: undefined };
 }
 
 export const Keepalive: MessageFns<Keepalive> = {
@@ -5564,6 +5565,12 @@ export const Keepalive: MessageFns<Keepalive> = {
     }
     if (message.type !== undefined) {
       writer.uint32(32).uint32(message.type);
+    }
+    if (message.time !== undefined) {
+      if (BigInt.asUintN(64, message.time) !== message.time) {
+        throw new globalThis.Error("value provided for field message.time of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.time);
     }
     return writer;
   },
@@ -5613,6 +5620,14 @@ export const Keepalive: MessageFns<Keepalive> = {
             message.type = reader.uint32();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.time = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5631,6 +5646,7 @@ export const Keepalive: MessageFns<Keepalive> = {
       echo: isSet(object.echo) ? globalThis.Number(object.echo) : undefined,
       hash: isSet(object.hash) ? globalThis.Number(object.hash) : undefined,
       type: isSet(object.type) ? globalThis.Number(object.type) : undefined,
+      time: isSet(object.time) ? BigInt(object.time) : undefined,
     };
   },
 
@@ -5648,6 +5664,9 @@ export const Keepalive: MessageFns<Keepalive> = {
     if (message.type !== undefined) {
       obj.type = Math.round(message.type);
     }
+    if (message.time !== undefined) {
+      obj.time = message.time.toString();
+    }
     return obj;
   },
 
@@ -5660,6 +5679,7 @@ export const Keepalive: MessageFns<Keepalive> = {
     message.echo = object.echo ?? undefined;
     message.hash = object.hash ?? undefined;
     message.type = object.type ?? undefined;
+    message.time = (object.time !== undefined && object.time !== null) ? BigInt(object.time) : undefined;
     return message;
   },
 };
