@@ -164,6 +164,15 @@ describe('expiring origins', () => {
     expect([receiver.log.length, receiver.log]).toEqual([3, publisher.log]);
   });
 
+  test('a node requests refused messages after a correction without waiting for an offer, until they arrive', () => {
+    const node = member('Me', a, { antiEntropy: 0 });
+    node.clockOffsetMs = YEAR_MS;
+    node.receive(a, message(1, 0)).wait(100).clear().clockOffsetMs = 0;
+    const requests = node.wait(0).wait(1_500).takeStatuses();
+    expect(requests.map(({ status }) => status.want)).toEqual(new Array(2).fill([{ identifier: ANN, nextId: 1 }]));
+    expect(node.receive(a, message(1, 0)).wait(1_000).clear().wait(5_000).takeStatuses()).toEqual([]);
+  });
+
   test.each([
     ['behind and is then corrected', -YEAR_MS, 0],
     ['stepped ahead and is then corrected', YEAR_MS, 0],

@@ -13,8 +13,10 @@
 import { setBounded } from '../collections.js';
 import type { NodeComponents } from '../delivery/components.js';
 import { LIMITS } from '../protocol/limits.js';
+import { type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
+import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 
 /** Number of checks for stale origins per `originExpiry`. */
 const CHECKS_PER_EXPIRY = 8;
@@ -22,6 +24,11 @@ const CHECKS_PER_EXPIRY = 8;
 const MAX_CHECK_INTERVAL_MS = 60_000;
 /** Minimum change of the wall clock relative to the monotonic clock that counts as a step, in milliseconds. */
 const MIN_CLOCK_STEP_MS = 1_000;
+/** Interval between the first requests for refused origins after a step of the clock, in milliseconds. */
+const REQUEST_INTERVAL_MS = 1_000;
+/** Number of such requests. Afterward, the node repeats the request only with each regular check. */
+const QUICK_REQUESTS = 10;
+const MAX_ASKED_PEERS = 64;
 
 /** The newest rumor of an origin. */
 interface Publication {
@@ -48,6 +55,7 @@ export class OriginExpiry implements Timer {
   private clockOffset: number;
   /** Whether the clock has been stepped since the last check for stale origins. */
   private hasClockStepped = false;
+  private quickRequestsLeft = 0;
 
   /** @param announce Publishes a route rumor, which shows the other nodes that this node's origin is active. */
   constructor(
@@ -87,6 +95,7 @@ export class OriginExpiry implements Timer {
     if (Math.abs(wallTime - context.now - this.clockOffset) < MIN_CLOCK_STEP_MS) return;
     this.clockOffset = wallTime - context.now;
     this.hasClockStepped = true;
+    this.quickRequestsLeft = QUICK_REQUESTS;
     context.timers.armBy(this, context.now);
   }
 
@@ -139,6 +148,7 @@ export class OriginExpiry implements Timer {
     );
     if (this.hasClockStepped) this.announceIfBackdated(now);
     this.hasClockStepped = false;
+    if (this.requestRefused() && this.quickRequestsLeft-- > 0) context.timers.armBy(this, now + REQUEST_INTERVAL_MS);
     const expired: string[] = [];
     for (const origin of rumors.origins) {
       // If no rumor has stated a time, the age counts from the first check.
@@ -151,6 +161,22 @@ export class OriginExpiry implements Timer {
       if (isStale && origin.name !== context.origin && !origin.hasMessages) expired.push(origin.name);
     }
     rumors.remove(expired);
+  }
+
+  /**
+   * Asks the neighbors for the refused origins that are no longer too old, and returns whether there are any. A
+   * neighbor sends an origin that this node has declined only if this node lists it.
+   */
+  private requestRefused(): boolean {
+    const { context, peers, rumors, vector } = this.parts;
+    const wants: Want[] = [];
+    for (const [name, refusal] of this.refused)
+      if (refusal !== 'active' && !this.isOld(refusal.publishedAt)) wants.push(want(name, rumors.nextIdOf(name)));
+    for (let first = 0; first < wants.length; first += MAX_STATUS_ENTRIES) {
+      const request = vector.withEntries(wants.slice(first, first + MAX_STATUS_ENTRIES));
+      for (let at = 0; at < Math.min(peers.count, MAX_ASKED_PEERS); at++) context.outbox.send(request, peers.at(at));
+    }
+    return wants.length > 0;
   }
 
   /**
