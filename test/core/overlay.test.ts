@@ -157,7 +157,7 @@ describe('an address probe', () => {
     const record: MemberRecord = {
       ...identityOf(a),
       address,
-      startedAt: 0,
+      uptime: 0,
       sequence: 1,
       tags: {},
       neighbors: [OWN_EPOCH],

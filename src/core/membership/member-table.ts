@@ -234,7 +234,7 @@ export class MemberTable implements LinkState, Timer {
   forceLeave({ name, epoch, address }: Pick<MemberRecord, 'name' | 'epoch' | 'address'>): void {
     const known = this.store.find(epoch);
     if (known === undefined) this.makeRoom();
-    const last = known?.record ?? { name, epoch, address, startedAt: 0, sequence: 0, tags: {}, choosesNeighbors: true };
+    const last = known?.record ?? { name, epoch, address, uptime: 0, sequence: 0, tags: {}, choosesNeighbors: true };
     const sequence = (Math.floor(last.sequence / FORCED_SEQUENCE_STEP) + 1) * FORCED_SEQUENCE_STEP;
     const entry = this.accept({ ...last, sequence, neighbors: [], isDraining: undefined, departure: 'left' }, known);
     this.settle(entry, this.context.now);
