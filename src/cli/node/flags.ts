@@ -46,8 +46,9 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     },
     {
       name: 'advertise',
-      placeholder: 'IP:PORT',
-      description: 'gossip address to advertise to other nodes, if different from -gossipAddr',
+      placeholder: 'HOST:PORT',
+      description:
+        'gossip address at which other machines reach this node, if different from -gossipAddr; needed behind NAT or a container bridge',
     },
     {
       name: 'peers',
