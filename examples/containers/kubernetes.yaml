@@ -44,9 +44,13 @@ spec:
           ports:
             - { name: gossip, containerPort: 5000, protocol: UDP }
             - { name: metrics, containerPort: 9100 }
-          livenessProbe: { httpGet: { path: /livez, port: metrics }, initialDelaySeconds: 10 }
-          readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 2 }
-          resources: { requests: { cpu: 20m, memory: 64Mi }, limits: { memory: 512Mi } }
+          # On a busy machine, the default timeout of 1 s restarts healthy nodes. The startup probe allows five minutes
+          # for reading the log.
+          startupProbe:
+            { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, periodSeconds: 2, failureThreshold: 150 }
+          livenessProbe: { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: metrics }, timeoutSeconds: 5, periodSeconds: 2 }
+          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 512Mi } }
           securityContext:
             { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:

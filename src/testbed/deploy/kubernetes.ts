@@ -86,7 +86,10 @@ function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): 
     group,
     name: names.allocate(`${common.service}-${group.prefix}`, `${common.service}-${group.names[0]}`),
   }));
-  const join = joinFlags(scenario, listHosts(sets));
+  // A node that is its own only seed is ready at once, even with a wrong key or without the cluster's history, so a
+  // rolling update would not wait for it. The Service's name makes the other pods seeds too.
+  const otherSeeds = scenario.membership?.seeds.length === 1 ? [common.service] : [];
+  const join = joinFlags(scenario, listHosts(sets), otherSeeds);
   return sets.map((set) => ({ ...set, group: { ...set.group, flags: [...set.group.flags, ...join] } }));
 }
 
@@ -290,7 +293,8 @@ function renderPodSpec(set: NodeSet): object {
 
 function renderContainer({ group, image, access, hasDisk, keySecret }: NodeSet): object {
   const isNumbered = group.first !== undefined;
-  const health = (path: string) => ({ httpGet: { path, port: 'metrics' } });
+  // On a busy machine, the default timeout of 1 s restarts healthy nodes.
+  const health = (path: string) => ({ httpGet: { path, port: 'metrics' }, timeoutSeconds: 5 });
   return {
     name: 'node',
     image,
@@ -305,8 +309,8 @@ function renderContainer({ group, image, access, hasDisk, keySecret }: NodeSet):
       ...toEnvList({ ...accessEnvironment(access), ...logEnvironment(hasDisk) }),
     ],
     ports: NODE_PORTS,
-    startupProbe: { ...health('/livez'), periodSeconds: 1, failureThreshold: 60 },
-    livenessProbe: { ...health('/livez'), periodSeconds: 10 },
+    startupProbe: { ...health('/livez'), periodSeconds: 2, failureThreshold: 150 },
+    livenessProbe: { ...health('/livez'), periodSeconds: 10, failureThreshold: 6 },
     readinessProbe: { ...health('/readyz'), periodSeconds: 2 },
     resources: CONTAINER_RESOURCES,
     securityContext: CONTAINER_SECURITY,

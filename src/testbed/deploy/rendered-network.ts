@@ -62,10 +62,18 @@ export function renderNodes(scenario: Scenario): RenderedNode[] {
  * Returns the `-join` flag with the seeds of a self-organizing cluster, or no flags for another network.
  *
  * @param nodes The host name of every node.
+ * @param otherSeeds Host names to add to the scenario's seeds.
  */
-export function joinFlags({ membership }: Scenario, nodes: readonly Pick<PublishedNode, 'name' | 'host'>[]): string[] {
-  const seeds = nodes.filter(({ name }) => membership?.seeds.includes(name));
-  return seeds.length === 0 ? [] : [`-join=${seeds.map(({ host }) => `${host}:${NODE_IMAGE.gossipPort}`).join(',')}`];
+export function joinFlags(
+  { membership }: Scenario,
+  nodes: readonly Pick<PublishedNode, 'name' | 'host'>[],
+  otherSeeds: readonly string[] = [],
+): string[] {
+  const hosts = [
+    ...nodes.filter(({ name }) => membership?.seeds.includes(name)).map(({ host }) => host),
+    ...otherSeeds,
+  ];
+  return hosts.length === 0 ? [] : [`-join=${hosts.map((host) => `${host}:${NODE_IMAGE.gossipPort}`).join(',')}`];
 }
 
 function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scenario): readonly string[] {

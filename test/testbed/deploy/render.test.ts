@@ -293,7 +293,7 @@ test('renderKubernetes runs pods as an unprivileged user, with health probes and
   expect(securityContext).toMatchObject({ runAsNonRoot: true, runAsUser: 65_534, fsGroup: 65_534 });
   expect(containers[0]).toMatchObject({
     securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
-    livenessProbe: { httpGet: { path: '/livez', port: 'metrics' } },
+    livenessProbe: { httpGet: { path: '/livez', port: 'metrics' }, timeoutSeconds: 5 },
     readinessProbe: { httpGet: { path: '/readyz', port: 'metrics' } },
     resources: { limits: { memory: expect.any(String) } },
     volumeMounts: expect.arrayContaining([{ name: 'tmp', mountPath: '/tmp' }]),
@@ -317,6 +317,11 @@ describe('a self-organizing cluster', () => {
     expect(volumes).toContainEqual({ name: 'keys', secret: { secretName: 'lab-key', defaultMode: 0o440 } });
     expect(network.start).toContain('kubectl create secret generic lab-key --from-file=cluster.key');
     expect(Object.keys(network.files)).toEqual(['kubernetes.yaml']);
+  });
+
+  test('also joins through the Service if there is one seed, so that a rolling update waits for that seed', () => {
+    const [set] = setsOf('nodes: 3\njoin: [n3]');
+    expect(optionsOf(set.spec.template.spec.containers[0].args).join).toEqual(['lab-n-3.lab:5000', 'lab:5000']);
   });
 
   test('creates the key in a volume before the Compose services and Podman pods start', () => {
