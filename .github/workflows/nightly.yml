@@ -45,6 +45,7 @@ jobs:
           # These checks install system packages and start containers.
           - { check: containers, root: true }
           - { check: cluster, root: true }
+          - { check: kubernetes, root: true }
     env:
       CHECK: ${{ matrix.check }}
       ARGS: ${{ matrix.args }}
@@ -55,6 +56,8 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           node-version: 22
+      - if: ${{ matrix.check == 'kubernetes' }}
+        uses: mamba-org/setup-micromamba@v2
       - name: Run the check
         if: ${{ !matrix.root }}
         run: make verify CHECK="$CHECK" ARGS="$ARGS"

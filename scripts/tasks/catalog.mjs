@@ -144,6 +144,13 @@ const CHECKS = {
     usage: '[TEST_NAME_SUBSTRING]...',
     script: 'scripts/verify/cluster/main.mjs',
   },
+  kubernetes: {
+    summary: 'Deploys, scales and updates clusters under load on a one-node Kubernetes cluster in its own namespaces.',
+    duration: '10 minutes',
+    requires: 'Debian, root and micromamba; installs containerd, podman and Kubernetes',
+    usage: '[GROUP_NAME_SUBSTRING]...',
+    script: 'scripts/verify/kubernetes/main.mjs',
+  },
 };
 
 /** @type {Record<string, Task>} */
