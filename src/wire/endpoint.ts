@@ -8,7 +8,7 @@
 
 import { Node, type NodeOptions } from '../core/node.js';
 import { clusterHeaderBytes } from '../core/protocol/cluster.js';
-import type { ClockWarning, Outbox, Peer } from '../core/protocol/context.js';
+import type { ClockWarning, ExpiredAddress, Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES, STANDARD_BUNDLE_BYTES } from '../core/protocol/limits.js';
@@ -171,6 +171,10 @@ export class Endpoint implements Outbox {
     this.options.host.onClockWarning?.(warning);
   }
 
+  onAddressExpired(lost: ExpiredAddress): void {
+    this.options.host.onAddressExpired?.(lost);
+  }
+
   private drop(reason: DropReason, from: Peer, bytes: number): void {
     this.emit({ kind: 'dropped', reason, from, bytes });
   }
@@ -202,7 +206,7 @@ export function receivePathPacket(node: Node, paths: PathLayer, packet: PathPack
 }
 
 /** The services that an `Endpoint` requires from its host. */
-interface EndpointHost extends Pick<Outbox, 'onLimit' | 'onClockWarning'> {
+interface EndpointHost extends Pick<Outbox, 'onLimit' | 'onClockWarning' | 'onAddressExpired'> {
   /** Sends a datagram. The host may retain the bytes but must not modify them, because they may go to several peers. */
   send(datagram: Uint8Array, to: Peer): void;
   /**

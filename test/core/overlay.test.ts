@@ -207,6 +207,21 @@ describe('an address probe', () => {
     expect(listObserved()).toEqual([]);
   });
 
+  test('that leads a node to publish its seed address makes the node a seed', () => {
+    const node = member(['1']).wait(1_000);
+    node.run(({ membership }) => membership?.setAddress('1'));
+    const { membership } = node.wait(10_000).node;
+    expect([membership?.hasJoined, membership?.hasReachedAllSeeds]).toEqual([true, true]);
+  });
+
+  test('of a seed does not count as joining if the responder publishes the address of this node', () => {
+    const node = member(['1']).wait(0);
+    const address = node.node.membership?.address as string;
+    node.run(({ membership }) => membership?.overlay.probeSeed('1', b, () => {}));
+    answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), address, flags: probe });
+    expect(node.node.membership?.hasJoined).toBe(false);
+  });
+
   test('of a seed makes the node dial an unknown responder at its published address', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept);

@@ -7,6 +7,7 @@
 // - `lostAddressExpiry` passes. The address may by then belong to a node of an unrelated cluster.
 //
 // The stored addresses carry the time at which their members were last seen, so a restart does not extend the expiry.
+// A stored address that has expired at startup is reconsidered if the clock is set back, because the clock may be wrong.
 
 import { setBounded } from '../collections.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -32,9 +33,14 @@ export class LostMembers {
   private readonly lost = new Map<string, LostAddress>();
   /** The members that were reachable when this node last had any, except those that have been lost since. */
   private lastReachable: readonly RejoinAddress[] = [];
+  /** The stored addresses that were too old at startup according to the wall clock. They are not dialed. */
+  private tooOld: readonly RejoinAddress[] = [];
   private isNewestTurn = false;
 
-  constructor(private readonly context: MembershipContext) {}
+  constructor(
+    private readonly context: MembershipContext,
+    private readonly onExpired: (address: RejoinAddress) => void,
+  ) {}
 
   /** Adds an address as the most recent loss. `member` is unset if no member has ever responded at the address. */
   add(contact: Contact, member?: Identity, seenAt = this.context.wallTime): void {
@@ -54,9 +60,10 @@ export class LostMembers {
   /** Adds the addresses that `listForNextRun` returned in a previous run. */
   restore(addresses: readonly RejoinAddress[]): void {
     const latest = this.roundUp(this.context.wallTime);
-    for (const each of [...addresses].sort((a, b) => (a.seenAt ?? latest) - (b.seenAt ?? latest)))
-      this.add(contactAt(each.address), each, Math.min(each.seenAt ?? latest, latest));
+    const sorted = [...addresses].sort((a, b) => (a.seenAt ?? latest) - (b.seenAt ?? latest));
+    for (const each of sorted) this.add(contactAt(each.address), each, Math.min(each.seenAt ?? latest, latest));
     this.removeExpired();
+    this.tooOld = [...this.tooOld, ...sorted.filter((each) => this.isTooOld(each))];
   }
 
   onAlive({ name, address }: MemberRecord): void {
@@ -64,7 +71,7 @@ export class LostMembers {
   }
 
   onDeparted(epoch: string): void {
-    this.remove((entry) => entry.epoch === epoch || entry.contact.epoch === epoch);
+    this.remove((entry) => entry.epoch === epoch || entry.contact?.epoch === epoch);
   }
 
   /** Returns the most recently lost address of a name. */
@@ -79,6 +86,7 @@ export class LostMembers {
    */
   next(canDial: (contact: Contact) => boolean): Contact | undefined {
     const { now } = this.context;
+    this.reconsider();
     this.removeExpired();
     const due = [...this.lost.values()].filter(({ dueAt, contact }) => now >= dueAt && canDial(contact));
     if (due.length === 0) return undefined;
@@ -93,13 +101,13 @@ export class LostMembers {
    * their addresses are kept until they expire, because the whole cluster may be restarting.
    */
   listForNextRun(reachable: readonly MemberRecord[]): readonly RejoinAddress[] {
-    const { wallTime, settings } = this.context;
+    const { wallTime } = this.context;
     this.removeExpired();
     if (reachable.length > 0) this.lastReachable = reachable.slice(0, MAX_STORED_ADDRESSES);
     const seenAt = this.roundUp(wallTime);
     const nearby = this.lastReachable
       .map(({ address, name, epoch, seenAt: before = seenAt }) => ({ address, name, epoch, seenAt: before }))
-      .filter((each) => wallTime - each.seenAt < settings.lostAddressExpiry);
+      .filter((each) => !this.isTooOld(each));
     this.lastReachable = nearby;
     const lost = [...this.lost.values()]
       .filter((entry) => entry.isStored)
@@ -115,10 +123,28 @@ export class LostMembers {
   }
 
   private removeExpired(): void {
-    this.remove(({ expiresAt }) => this.context.now >= expiresAt);
+    for (const entry of this.lost.values()) {
+      if (this.context.now < entry.expiresAt) continue;
+      this.lost.delete(entry.address);
+      this.onExpired(entry);
+    }
   }
 
-  private remove(isObsolete: (entry: LostAddress) => boolean): void {
+  private isTooOld({ seenAt }: RejoinAddress): boolean {
+    const { wallTime, settings } = this.context;
+    return seenAt !== undefined && wallTime - seenAt >= settings.lostAddressExpiry;
+  }
+
+  /** Restores the stored addresses that are no longer too old, because the clock has been set back. */
+  private reconsider(): void {
+    const recent = this.tooOld.filter((each) => !this.isTooOld(each));
+    if (recent.length === 0) return;
+    this.tooOld = this.tooOld.filter((each) => !recent.includes(each));
+    this.restore(recent.filter(({ address }) => !this.lost.has(address)));
+  }
+
+  private remove(isObsolete: (entry: RejoinAddress & Partial<LostAddress>) => boolean): void {
+    this.tooOld = this.tooOld.filter((each) => !isObsolete(each));
     for (const entry of this.lost.values()) if (isObsolete(entry)) this.lost.delete(entry.address);
   }
 }

@@ -90,6 +90,7 @@ export class Membership {
 
   setAddress(address: string): void {
     this.table.update({ address });
+    this.overlay.onAddressChanged();
   }
 
   /** Returns the names of the reachable members that publish an address, excluding this node. */

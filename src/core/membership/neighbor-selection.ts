@@ -59,7 +59,10 @@ export class NeighborSelection {
     private readonly dialer: Dialer,
   ) {
     this.random = context.random.fork('neighbors');
-    this.lost = new LostMembers(context);
+    this.lost = new LostMembers(context, (expired) => {
+      // A neighbor whose link has timed out may have stayed reachable through other members.
+      if (!this.isReached(contactAt(expired.address, expired.epoch))) context.outbox.onAddressExpired?.(expired);
+    });
   }
 
   setSeeds(addresses: readonly string[]): void {
@@ -102,7 +105,15 @@ export class NeighborSelection {
     // A node that has reached only itself through the seed address has not found its cluster yet.
     if (epoch !== this.table.self.epoch && (!this.isReached(contact) || contact.epoch === this.table.self.epoch))
       contact.epoch = epoch;
-    if (!this.isReached(contactAt(address, epoch))) this.join([address]);
+    // Containers on different hosts may publish the same address, which would count as a seed that has been reached.
+    if (!this.isReached(contactAt(address, epoch)) && address !== this.table.self.address) this.join([address]);
+  }
+
+  /** Recognizes a seed at the address that this node now publishes. The node never dials that address. */
+  onAddressChanged(): void {
+    const { address, epoch } = this.table.self;
+    const seed = this.seeds.get(address);
+    if (seed !== undefined) seed.epoch = epoch;
   }
 
   /** Returns the members with free capacity if this node has fewer than `minNeighbors` links, and otherwise none. */

@@ -174,6 +174,10 @@ export class Overlay implements LinkStateListener, Timer {
     if (state === 'alive') this.isJoined = this.hasJoined;
   }
 
+  onAddressChanged(): void {
+    this.selection.onAddressChanged();
+  }
+
   onDeparture(epoch: string): void {
     this.lost.onDeparted(epoch);
   }

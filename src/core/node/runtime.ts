@@ -10,7 +10,16 @@ import type { FileHost } from '../files/file-host.js';
 import type { MembershipOptions } from '../membership/membership.js';
 import type { Mode } from '../mode.js';
 import { Peers, type RemovalListener } from '../peers/peers.js';
-import type { ClockWarning, Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from '../protocol/context.js';
+import type {
+  ClockWarning,
+  Connections,
+  Context,
+  ExpiredAddress,
+  GuardedOutbox,
+  Outbox,
+  Peer,
+  PeerList,
+} from '../protocol/context.js';
 import type { EventKind, NodeEvent } from '../protocol/events.js';
 import type { LimitName } from '../protocol/limits.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
@@ -188,6 +197,10 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
 
   onClockWarning(warning: ClockWarning): void {
     this.host.onClockWarning?.(warning);
+  }
+
+  onAddressExpired(lost: ExpiredAddress): void {
+    this.host.onAddressExpired?.(lost);
   }
 }
 

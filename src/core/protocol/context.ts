@@ -26,6 +26,14 @@ export interface Outbox {
   onLimit?(name: LimitName): void;
   /** Reports a sign of a wrong clock. Absent if the host has no log. */
   onClockWarning?(warning: ClockWarning): void;
+  /** Reports that the node has stopped dialing the address of a lost member. Absent if the host has no log. */
+  onAddressExpired?(lost: ExpiredAddress): void;
+}
+
+/** An address that has reached `lostAddressExpiry`. `name` is unset if the node does not know the member's name. */
+export interface ExpiredAddress {
+  readonly address: string;
+  readonly name?: string | undefined;
 }
 
 /** A sign that this node's clock or another node's clock is wrong. */

@@ -417,6 +417,11 @@ export class UdpNode extends NodeControlBase implements NodeControl {
         wakeAt: (deadline) => this.flushScheduler.wakeAt(deadline),
         onLimit: (name) => this.limits.record(name),
         onClockWarning: createClockWarner(this.parts.report),
+        onAddressExpired: ({ address, name }) =>
+          this.parts.report('warn', 'stopped dialing a lost member because lostAddressExpiry has passed', {
+            address,
+            ...(name === undefined ? {} : { member: name }),
+          }),
       },
       isSelf: (peer) => (peer as UdpPeer).isSelf,
       connections: {

@@ -14,9 +14,12 @@ const member = (name: string, address = name) => ({ name, address, epoch: `epoch
 /** Returns the lost members of a node that starts at a Unix time. Addresses expire after 64 hours. */
 function start(wallTime = 0) {
   const context = { now: 0, wallTime, settings: settings({ lostAddressExpiry: 64 * HOUR_MS }), outbox: {} };
-  const lost = new LostMembers(context as MembershipContext);
+  const expired: string[] = [];
+  const lost = new LostMembers(context as MembershipContext, ({ address }) => void expired.push(address));
   return {
     lost,
+    expired,
+    setClock: (time: number) => Object.assign(context, { wallTime: time }),
     lose: (name: string) => lost.add(contactAt(name), member(name)),
     next: () => lost.next(() => true)?.address,
     advance: (ms: number) => Object.assign(context, { now: context.now + ms, wallTime: context.wallTime + ms }),
@@ -75,6 +78,28 @@ describe('LostMembers', () => {
     advance(63 * HOUR_MS);
     expect(next()).toBe('a');
     advance(HOUR_MS);
+    expect(next()).toBeUndefined();
+  });
+
+  test('reports each expired address once', () => {
+    const { lost, lose, next, advance, expired } = start(100 * HOUR_MS);
+    lost.restore([{ address: 'stored', seenAt: 0 }]);
+    for (const name of ['failed', 'returned']) lose(name);
+    lost.onAlive(member('returned'));
+    advance(64 * HOUR_MS);
+    expect([next(), next(), expired]).toEqual([undefined, undefined, ['stored', 'failed']]);
+  });
+
+  test('dials the stored addresses after the correction of a clock that was ahead at startup', () => {
+    const { lost, next, advance, setClock } = start(1_000 * HOUR_MS);
+    const stored = ['a', 'returned', 'left'].map((name) => ({ ...member(name), seenAt: 100 * HOUR_MS }));
+    lost.restore([...stored, { address: 'old', seenAt: 0 }]);
+    lost.onAlive(member('returned', 'elsewhere'));
+    lost.onDeparted(member('left').epoch);
+    expect(next()).toBeUndefined();
+    setClock(101 * HOUR_MS);
+    expect([next(), lost.listForNextRun([]).map(({ address }) => address)]).toEqual(['a', ['a']]);
+    advance(63 * HOUR_MS);
     expect(next()).toBeUndefined();
   });
 
