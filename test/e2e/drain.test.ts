@@ -34,9 +34,14 @@ async function startBlockedMember(...extraFlags: string[]) {
   const member = await programs.node(...flags, '-name=member', `-join=${seed.info.gossipAddress}`);
   const client = clientOf(member);
   await expect.poll(async () => (await client.listMembers({})).members.length, { timeout: 10_000 }).toBe(2);
+  const channel = createChannel(member.info.uiAddress);
+  onTestFinished(() => channel.close());
+  const healthClient = createClient(HealthDefinition, channel);
+  // The member needs its seed's version vector to become ready.
+  await expect.poll(() => healthClient.check({})).toEqual({ status: ServingStatus.SERVING });
   seed.child.kill('SIGSTOP');
   await client.sendMessage({ text: 'blocked' });
-  return { seed, member, client };
+  return { seed, member, client, healthClient };
 }
 
 test('on SIGTERM, a node refuses messages, logs its progress and exits once a neighbor has its messages', async () => {
@@ -54,11 +59,9 @@ test('on SIGTERM, a node refuses messages, logs its progress and exits once a ne
 });
 
 test('a drain releases waiting publishers and health watchers, and the commands explain the refusal', async () => {
-  const { member, client } = await startBlockedMember('-set=maxLogEntries=8');
+  const { member, client, healthClient } = await startBlockedMember('-set=maxLogEntries=8');
   const { uiAddress } = member.info;
-  const channel = createChannel(uiAddress);
-  onTestFinished(() => channel.close());
-  const health = createClient(HealthDefinition, channel).watch({})[Symbol.asyncIterator]();
+  const health = healthClient.watch({})[Symbol.asyncIterator]();
   expect((await health.next()).value).toEqual({ status: ServingStatus.SERVING });
   const send = (request: object) => client.sendMessage({ text: 'waiting', ...request }).catch(String);
   const awaitingReplicas = send({ minReplicas: 2 });
