@@ -18,10 +18,10 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} is not ready to publish messages"
+          summary: "{{ $labels.instance }} is not ready"
           description: >-
-            The node is waiting for a peer to report which rumor IDs the node has already used. Check the -peers flag,
-            and check that UDP traffic reaches those peers.
+            The node is recovering its rumor IDs, joining its cluster or fetching the history. /readyz returns the reason.
+            Check the -peers and -join flags and the cluster key, and check that UDP traffic reaches the other nodes.
 
       - alert: PeersterNodeIsolated
         expr: time() - peerster_last_receive_timestamp_seconds > 60 and on (instance, job) sum by (instance, job) (peerster_peers) > 0

@@ -57,7 +57,7 @@ function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_ready',
-      help: 'Whether the node is ready to publish messages. The value is 0 while the node is recovering its rumor IDs, waiting for a seed or shutting down, and 1 otherwise.',
+      help: 'Whether the node is ready. The value is 0 while the node is recovering its rumor IDs, joining its cluster, fetching the history or shutting down, and 1 otherwise.',
     },
     () => (control.query(findReadinessProblem) === undefined && !control.closing.aborted ? 1 : 0),
   );

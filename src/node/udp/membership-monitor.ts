@@ -14,10 +14,12 @@ import { type Address, isLoopback } from './addresses/address.js';
 import type { UdpPeer } from './addresses/address-book.js';
 import type { SeedList } from './addresses/seeds.js';
 
-/** Interval between checks whether the node has joined. The first check allows for a seed that starts a little later. */
+/** Interval between checks whether the node is ready. The first check allows for a seed that starts a little later. */
 const JOIN_CHECK_INTERVAL_MS = 5_000;
 /** Maximum number of seeds per minute whose refusals are logged. */
 const MAX_WARNED_SEEDS = 8;
+/** Number of reasons for not being ready that are logged: `seed`, `vector` and `history`. */
+const LOGGED_WAIT_KINDS = 3;
 
 interface MembershipMonitorOptions {
   readonly control: Pick<NodeControl, 'clock' | 'closing' | 'info' | 'onEvent' | 'query'>;
@@ -61,7 +63,7 @@ function logEvents({ control, fail, report }: MembershipMonitorOptions): void {
 
 /** Warns once a minute until the node has joined its cluster and has caught up. */
 function warnUntilReady({ control, seeds, bound, report }: MembershipMonitorOptions): void {
-  const throttle = new LogThrottle(2, () => control.clock.now());
+  const throttle = new LogThrottle(LOGGED_WAIT_KINDS, () => control.clock.now());
   const timer = setInterval(() => {
     const wait = control.query(({ startupWait, isDraining }) => (isDraining ? undefined : startupWait));
     if (wait === undefined) return clearInterval(timer);
