@@ -169,7 +169,8 @@ describe('expiring origins', () => {
     node.clockOffsetMs = YEAR_MS;
     node.receive(a, message(1, 0)).wait(100).clear().clockOffsetMs = 0;
     const requests = node.wait(0).wait(1_500).takeStatuses();
-    expect(requests.map(({ status }) => status.want)).toEqual(new Array(2).fill([{ identifier: ANN, nextId: 1 }]));
+    const fromStart = [{ identifier: ANN, nextId: 1 }];
+    expect(requests.map(({ status }) => status.want)).toEqual([fromStart, fromStart]);
     expect(node.receive(a, message(1, 0)).wait(1_000).clear().wait(5_000).takeStatuses()).toEqual([]);
   });
 
