@@ -10,9 +10,6 @@ import { PeersterError } from '../core/protocol/errors.js';
 import { setBlocking } from '../node/logging/line-writer.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
 
-/** The reason why a command should stop without waiting for other nodes. */
-export type StopCause = 'signal' | 'stdin-closed';
-
 /** The environment variables, standard streams and stop signal of a command. Tests substitute a fake. */
 export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -51,7 +48,7 @@ export interface Io {
    *   before the signal is aborted because standard input has closed. If the function returns true, it has ended a wait,
    *   and the process does not exit immediately.
    */
-  stopSignal(endWait?: (cause: StopCause) => boolean): AbortSignal;
+  stopSignal(endWait?: () => boolean): AbortSignal;
 }
 
 /**
@@ -210,7 +207,7 @@ function writesToTerminal(): boolean {
 const DUPLICATE_SIGNAL_MS = 250;
 
 let stopController: AbortController | undefined;
-let endCommandWait: (cause: StopCause) => boolean = () => false;
+let endCommandWait = (): boolean => false;
 
 function stopSignal(endWait = endCommandWait): AbortSignal {
   endCommandWait = endWait;
@@ -220,7 +217,7 @@ function stopSignal(endWait = endCommandWait): AbortSignal {
   let stoppedAt = 0;
   const stop = (status: number) => () => {
     if (!controller.signal.aborted) stoppedAt = performance.now();
-    else if (performance.now() - stoppedAt > DUPLICATE_SIGNAL_MS && !endCommandWait('signal')) process.exit(status);
+    else if (performance.now() - stoppedAt > DUPLICATE_SIGNAL_MS && !endCommandWait()) process.exit(status);
     controller.abort();
   };
   process.on('SIGTERM', stop(143));
@@ -228,7 +225,7 @@ function stopSignal(endWait = endCommandWait): AbortSignal {
   // Closing a terminal can send SIGHUP more than once, so a repeated SIGHUP does not cut the shutdown short.
   if (writesToTerminal()) process.on('SIGHUP', () => controller.abort());
   const onStdinClosed = (): void => {
-    if (!endCommandWait('stdin-closed')) stop(0)();
+    if (!endCommandWait()) stop(0)();
   };
   // The parent of an isolated process disconnects when it is stopped or dies.
   if (process.connected) process.once('disconnect', stop(130));

@@ -131,12 +131,3 @@ test('closing a fixture does not drain', async () => {
   await node.close();
   expect(node.program.output.join('\n')).not.toMatch(/handing over|stopped with/);
 });
-
-test('closing a fixture reports no failure if SIGTERM arrives before standard input closes', async () => {
-  const node = await startNode({ cluster: 'test', join: [SILENT_SEED] });
-  await node.send('hello');
-  node.program['run'].child.kill('SIGTERM');
-  await expect.poll(() => node.send('late').catch(String)).toEqual(expect.stringContaining('the node is stopping'));
-  await node.close();
-  expect(node.program.output.join('\n')).not.toContain('stopped with');
-});

@@ -30,7 +30,7 @@ import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
 import { Daemon, type LogFormatter } from '../daemon.js';
 import { commandWithGoFlags, type FlagValues } from '../go-flags.js';
-import { type Io, type StopCause, UsageError } from '../io.js';
+import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { findWebUiFile } from '../web-files.js';
@@ -74,7 +74,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
       if (isClosing && attachable === undefined) daemon.beginShutdown();
     };
     const runner = new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable);
-    io.stopSignal((cause) => runner.skipHandover(cause));
+    io.stopSignal(() => runner.skipHandover());
     await runner.run();
     return 0;
   } catch (error) {
@@ -119,14 +119,14 @@ class NodeRunner {
    * Ends the handover of the node's messages, or prevents a later one. Returns whether the process must keep running to
    * report the outcome of a handover.
    */
-  skipHandover(cause: StopCause): boolean {
+  skipHandover(): boolean {
     this.isHandoverSkipped = true;
     const { node } = this;
     if (node === undefined) return false;
-    // A fixture closes standard input and sends SIGTERM. If the signal arrives first, it starts an unwanted handover.
-    if (node.skipDrain({ discardsReport: cause === 'stdin-closed' })) return true;
     // A failure is reported after the member has announced its departure, which takes at most two seconds.
-    return !node.closing.aborted && node.query(({ drainReport }) => drainReport?.isFailure === true);
+    return (
+      node.skipDrain() || (!node.closing.aborted && node.query(({ drainReport }) => drainReport?.isFailure === true))
+    );
   }
 
   async run(): Promise<void> {

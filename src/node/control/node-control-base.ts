@@ -34,7 +34,6 @@ export abstract class NodeControlBase {
   private readonly closeController = new AbortController();
   private lastVersion = -1;
   private draining: Promise<DrainReport | undefined> | undefined;
-  private isReportDiscarded = false;
   private leaving: Promise<DrainReport | undefined> | undefined;
 
   abstract readonly clock: NodeClock;
@@ -138,16 +137,11 @@ export abstract class NodeControlBase {
     return (this.leaving ??= this.leaveAndClose());
   }
 
-  /**
-   * Stops waiting for the handover, or prevents one that has not started. Returns whether one was in progress.
-   *
-   * @param options.discardsReport Whether an interrupted handover has no outcome, as if it had never started.
-   */
-  skipDrain({ discardsReport = false } = {}): boolean {
+  /** Stops waiting for the handover, or prevents one that has not started. Returns whether one was in progress. */
+  skipDrain(): boolean {
     this.draining ??= Promise.resolve(undefined);
     const { isDraining, drainReport } = this.node;
     if (!isDraining || drainReport !== undefined || this.closing.aborted) return false;
-    this.isReportDiscarded = discardsReport;
     this.command((node) => node.endDrain());
     return true;
   }
@@ -163,7 +157,7 @@ export abstract class NodeControlBase {
       // A paused or closed node cannot hand over anything.
       if (!(error instanceof PeersterError)) throw error;
     }
-    return this.isReportDiscarded ? undefined : node.drainReport;
+    return node.drainReport;
   }
 
   private async leaveAndClose(): Promise<DrainReport | undefined> {

@@ -145,11 +145,10 @@ func (p *Process) Output() string {
 	return strings.Join(p.lines, "\n")
 }
 
-// Stop closes standard input and sends SIGTERM, so that a node stops without handing over its messages. It sends
-// SIGKILL after 5 seconds, and waits for the program to exit.
+// Stop closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its
+// messages. Stop sends SIGKILL after 5 seconds, and waits for the program to exit.
 func (p *Process) Stop() {
 	_ = p.stdin.Close()
-	p.signal(syscall.SIGTERM)
 	select {
 	case <-p.exited:
 	case <-time.After(stopTimeout):

@@ -135,13 +135,12 @@ class Process:
         return self.ready_message
 
     def stop(self, timeout: float = 5.0) -> None:
-        """Sends SIGTERM and waits for the program to exit. Sends SIGKILL after ``timeout`` seconds.
+        """Closes standard input and waits for the program to exit. Sends SIGKILL after ``timeout`` seconds.
 
-        Standard input is closed first, so that a node stops without handing over its messages.
+        Unlike SIGTERM, closing standard input does not make a node hand over its messages.
         """
         if self._child.stdin is not None:
             self._child.stdin.close()
-        self._signal(signal.SIGTERM)
         try:
             self._child.wait(timeout)
         except subprocess.TimeoutExpired:

@@ -95,14 +95,13 @@ export class Program implements AsyncDisposable {
   }
 
   /**
-   * Closes standard input and sends SIGTERM, so that a node stops without handing over its messages. Sends SIGKILL after
-   * 5 seconds. Waits for the process to exit and removes its directory.
+   * Closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its messages.
+   * Sends SIGKILL after 5 seconds. Waits for the process to exit and removes its directory.
    */
   async stop(): Promise<void> {
     this.isStopped = true;
     this.setReferenced(true);
     this.run.child.stdin?.destroy();
-    this.run.child.kill('SIGTERM');
     await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
     await this.kill();
     removeDirectory(this.directory);
