@@ -1,9 +1,11 @@
 // A test observer that sends private messages and searches through a simulated network and checks their outcomes.
 
+import type { Node } from '../../../../src/core/node.js';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
 import { DEFAULT_SETTINGS } from '../../../../src/core/protocol/settings.js';
 import type { Search } from '../../../../src/core/search/searches.js';
+import type { RoutingTable } from '../../../../src/core/unicast/routing-table.js';
 import type { Datagram } from '../../../../src/testbed/engines/emulated/node-table.js';
 import type { NetworkObserver } from '../../../../src/testbed/engines/network-observer.js';
 import type { Simulator } from '../../../support/simulator.js';
@@ -12,7 +14,8 @@ const KINDS: ReadonlySet<EventKind> = new Set<EventKind>(['route', 'private', 'f
 
 interface PrivateMessage {
   readonly to: number;
-  delivered: number;
+  /** The instances of the destination that have delivered the message. A restart without state creates an instance. */
+  readonly recipients: Set<Node>;
 }
 
 interface TrackedSearch {
@@ -29,8 +32,8 @@ const MAX_REQUESTS = 1 + 3 + 7 + 15 + 31;
 
 /**
  * Sends private messages and searches, and checks the results. Routes must have no loops. Each message must be
- * delivered only to its destination, and at most once. Searches must stay within their budgets and find only existing
- * files.
+ * delivered only to its destination, and at most once unless the destination loses its state. Searches must stay within
+ * their budgets and find only existing files.
  */
 export class UnicastChecker implements NetworkObserver {
   readonly failures: string[] = [];
@@ -73,7 +76,7 @@ export class UnicastChecker implements NetworkObserver {
   /** Sends a private message. Returns false if the sender has no route to the destination. */
   send(from: number, to: number): boolean {
     const text = `letter ${this.messages.size} from ${from} to ${to}`;
-    this.messages.set(text, { to, delivered: 0 });
+    this.messages.set(text, { to, recipients: new Set() });
     try {
       this.current.act(from, ({ services }) => services.sendPrivate(text, this.nameOf(to)));
       return true;
@@ -111,7 +114,7 @@ export class UnicastChecker implements NetworkObserver {
   }
 
   get arrivedCount(): number {
-    return [...this.messages.values()].filter(({ delivered }) => delivered > 0).length;
+    return [...this.messages.values()].filter(({ recipients }) => recipients.size > 0).length;
   }
 
   /**
@@ -146,7 +149,10 @@ export class UnicastChecker implements NetworkObserver {
           `at ${this.current.now} ms the route from ${from} to ${destination} loops at ${at}`,
         );
       seen.add(at);
-      at = this.current.node(at).routes.nextHop(destination)?.port;
+      const routes: RoutingTable = this.current.node(at).routes;
+      // From here on, a packet follows the discovered path instead of the routing tables (R16).
+      if (routes.pathTo(destination) !== 0) return;
+      at = routes.nextHop(destination)?.port;
     }
   }
 
@@ -154,7 +160,9 @@ export class UnicastChecker implements NetworkObserver {
     const message = this.messages.get(text);
     if (message === undefined || message.to !== node)
       return void this.failures.push(`${text} was misdelivered to ${node}`);
-    if (++message.delivered > 1) this.failures.push(`${text} arrived ${message.delivered} times`);
+    const recipient = this.current.node(node);
+    if (message.recipients.has(recipient)) this.failures.push(`${text} arrived twice`);
+    message.recipients.add(recipient);
     if (hopLimit < 0 || hopLimit > 9) this.failures.push(`${text} arrived with hop limit ${hopLimit}`);
   }
 

@@ -30,8 +30,8 @@ const TOPOLOGIES = [
 ];
 const ROUTE_PERIOD_MS = 2_000;
 const STEPS = 16;
-/** Upper bound on a packet's travel time over ten hops of the slowest link, in milliseconds. */
-const MAX_TRANSIT_MS = 700;
+/** Upper bound on a packet's travel time, including the repair of a stale route (R18), in milliseconds. */
+const MAX_TRANSIT_MS = 3_000;
 
 /**
  * The variant of the scenario. For half of the seeds, restarted nodes lose their state. For the other half, nodes keep
@@ -151,7 +151,7 @@ function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, rando
     checker.failures.push(`of ${sent} messages ${arrived} arrived and ${dropped} are counted as dropped`);
   if (search.matches.length + dropped < reachable.size)
     checker.failures.push(`a flood found ${search.matches.length} of ${reachable.size}`);
-  simulator.run(8_000);
+  simulator.run(5_700);
   if (search.endReason === undefined) checker.failures.push('the search did not end');
 }
 
