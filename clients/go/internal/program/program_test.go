@@ -30,7 +30,7 @@ const ready = `echo '{"ready":true}'` + "\n"
 
 func TestLongOutputLinesDoNotBlockProgram(t *testing.T) {
 	const long = "head -c 1000000 /dev/zero | tr '\\0' x; echo; "
-	process, err := start(t, long+"trap \""+long+"echo after; exit\" TERM\n"+ready+"sleep 60 & wait")
+	process, err := start(t, long+ready+"read -r line; "+long+"echo after")
 	if err != nil {
 		t.Fatal(err)
 	}
