@@ -12,10 +12,13 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { replayHint, seeds } from '../../../support/seeds.js';
 import { makeTestDirectory, newDirectory } from '../../../support/test-directory.js';
 
-/** Time without any progress after which the workload counts as hung. */
-const HANG_TIMEOUT_MS = 20_000;
+/**
+ * Time without any progress after which the workload counts as hung. `make test` runs this file at low priority, so the
+ * workload can be starved of CPU time for long periods.
+ */
+const HANG_TIMEOUT_MS = 180_000;
 /** Timeout of each test, which allows for a busy machine. */
-const TEST_TIMEOUT_MS = 300_000;
+const TEST_TIMEOUT_MS = 600_000;
 
 const program = join(makeTestDirectory().path, 'workload.cjs');
 
