@@ -518,6 +518,68 @@ func (ObstacleKind) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{6}
 }
 
+// A change in the state of an application, which follows the state of its node.
+type ApplicationLifecycle int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	ApplicationLifecycle_APPLICATION_LIFECYCLE_UNSPECIFIED ApplicationLifecycle = 0
+	// The node is up, and a new instance of the application must start.
+	ApplicationLifecycle_APPLICATION_LIFECYCLE_STARTED ApplicationLifecycle = 1
+	// The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
+	// has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
+	ApplicationLifecycle_APPLICATION_LIFECYCLE_STOPPED ApplicationLifecycle = 2
+	// The node is paused. The application receives no messages or member changes, and must not run its timers.
+	ApplicationLifecycle_APPLICATION_LIFECYCLE_PAUSED ApplicationLifecycle = 3
+	// The node is no longer paused.
+	ApplicationLifecycle_APPLICATION_LIFECYCLE_RESUMED ApplicationLifecycle = 4
+)
+
+// Enum value maps for ApplicationLifecycle.
+var (
+	ApplicationLifecycle_name = map[int32]string{
+		0: "APPLICATION_LIFECYCLE_UNSPECIFIED",
+		1: "APPLICATION_LIFECYCLE_STARTED",
+		2: "APPLICATION_LIFECYCLE_STOPPED",
+		3: "APPLICATION_LIFECYCLE_PAUSED",
+		4: "APPLICATION_LIFECYCLE_RESUMED",
+	}
+	ApplicationLifecycle_value = map[string]int32{
+		"APPLICATION_LIFECYCLE_UNSPECIFIED": 0,
+		"APPLICATION_LIFECYCLE_STARTED":     1,
+		"APPLICATION_LIFECYCLE_STOPPED":     2,
+		"APPLICATION_LIFECYCLE_PAUSED":      3,
+		"APPLICATION_LIFECYCLE_RESUMED":     4,
+	}
+)
+
+func (x ApplicationLifecycle) Enum() *ApplicationLifecycle {
+	p := new(ApplicationLifecycle)
+	*p = x
+	return p
+}
+
+func (x ApplicationLifecycle) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ApplicationLifecycle) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1alpha_network_proto_enumTypes[7].Descriptor()
+}
+
+func (ApplicationLifecycle) Type() protoreflect.EnumType {
+	return &file_peerster_v1alpha_network_proto_enumTypes[7]
+}
+
+func (x ApplicationLifecycle) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ApplicationLifecycle.Descriptor instead.
+func (ApplicationLifecycle) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
+}
+
 // The outcome of a private message or a download.
 type DeliveryStatus int32
 
@@ -591,11 +653,11 @@ func (x DeliveryStatus) String() string {
 }
 
 func (DeliveryStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[7].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
 }
 
 func (DeliveryStatus) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[7]
+	return &file_peerster_v1alpha_network_proto_enumTypes[8]
 }
 
 func (x DeliveryStatus) Number() protoreflect.EnumNumber {
@@ -604,7 +666,7 @@ func (x DeliveryStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryStatus.Descriptor instead.
 func (DeliveryStatus) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
 }
 
 // The overall verdict of a run.
@@ -649,11 +711,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[9].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[8]
+	return &file_peerster_v1alpha_network_proto_enumTypes[9]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -662,7 +724,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
 }
 
 // A summary of a network's configuration and current state.
@@ -5554,6 +5616,298 @@ func (x *RunUntilResponse) GetTime() *durationpb.Duration {
 	return nil
 }
 
+// Request message for NetworkService.PollEventLoop.
+type PollEventLoopRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the network. Can be empty if the server has exactly one network.
+	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
+	// Optional. The `loop_id` of the previous response. If empty, the server creates a loop, which stores the position of
+	// each application in its node's messages and member changes. A network keeps the 64 most recently polled loops.
+	LoopId string `protobuf:"bytes,2,opt,name=loop_id,json=loopId,proto3" json:"loop_id,omitempty"`
+	// Optional. The names of all nodes that run an application. A node that was not in the previous request produces a
+	// `started` event as soon as it is up. If the list is empty, the server deletes the loop, and the call only waits for
+	// the deadline.
+	Nodes []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// Required. The network time at which the call returns without an event. Events that are ready at exactly this time
+	// are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
+	// return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers.
+	Deadline *durationpb.Duration `protobuf:"bytes,4,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	// Optional. The number of events that the client has received from this loop. If the previous response was lost, for
+	// example because the call was canceled, the server returns its event again.
+	EventCount    uint64 `protobuf:"varint,5,opt,name=event_count,json=eventCount,proto3" json:"event_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PollEventLoopRequest) Reset() {
+	*x = PollEventLoopRequest{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PollEventLoopRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PollEventLoopRequest) ProtoMessage() {}
+
+func (x *PollEventLoopRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PollEventLoopRequest.ProtoReflect.Descriptor instead.
+func (*PollEventLoopRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *PollEventLoopRequest) GetNetwork() string {
+	if x != nil {
+		return x.Network
+	}
+	return ""
+}
+
+func (x *PollEventLoopRequest) GetLoopId() string {
+	if x != nil {
+		return x.LoopId
+	}
+	return ""
+}
+
+func (x *PollEventLoopRequest) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *PollEventLoopRequest) GetDeadline() *durationpb.Duration {
+	if x != nil {
+		return x.Deadline
+	}
+	return nil
+}
+
+func (x *PollEventLoopRequest) GetEventCount() uint64 {
+	if x != nil {
+		return x.EventCount
+	}
+	return 0
+}
+
+// Response message for NetworkService.PollEventLoop.
+type PollEventLoopResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The value to pass as `loop_id` in the next request. Empty if the request listed no nodes.
+	LoopId string `protobuf:"bytes,1,opt,name=loop_id,json=loopId,proto3" json:"loop_id,omitempty"`
+	// The network time when the call returned.
+	Time *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	// The next event. Unset if the deadline was reached first.
+	Event         *ApplicationEvent `protobuf:"bytes,3,opt,name=event,proto3" json:"event,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PollEventLoopResponse) Reset() {
+	*x = PollEventLoopResponse{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PollEventLoopResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PollEventLoopResponse) ProtoMessage() {}
+
+func (x *PollEventLoopResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PollEventLoopResponse.ProtoReflect.Descriptor instead.
+func (*PollEventLoopResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *PollEventLoopResponse) GetLoopId() string {
+	if x != nil {
+		return x.LoopId
+	}
+	return ""
+}
+
+func (x *PollEventLoopResponse) GetTime() *durationpb.Duration {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *PollEventLoopResponse) GetEvent() *ApplicationEvent {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+// An event for the application that runs on a node.
+type ApplicationEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The details of the event.
+	//
+	// Types that are valid to be assigned to Payload:
+	//
+	//	*ApplicationEvent_Lifecycle
+	//	*ApplicationEvent_Message
+	//	*ApplicationEvent_MemberSnapshot
+	//	*ApplicationEvent_MemberChange
+	Payload isApplicationEvent_Payload `protobuf_oneof:"payload"`
+	// True if the node runs with membership. Set only with APPLICATION_LIFECYCLE_STARTED.
+	HasMembership bool `protobuf:"varint,6,opt,name=has_membership,json=hasMembership,proto3" json:"has_membership,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplicationEvent) Reset() {
+	*x = ApplicationEvent{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplicationEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplicationEvent) ProtoMessage() {}
+
+func (x *ApplicationEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplicationEvent.ProtoReflect.Descriptor instead.
+func (*ApplicationEvent) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *ApplicationEvent) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *ApplicationEvent) GetPayload() isApplicationEvent_Payload {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
+func (x *ApplicationEvent) GetLifecycle() ApplicationLifecycle {
+	if x != nil {
+		if x, ok := x.Payload.(*ApplicationEvent_Lifecycle); ok {
+			return x.Lifecycle
+		}
+	}
+	return ApplicationLifecycle_APPLICATION_LIFECYCLE_UNSPECIFIED
+}
+
+func (x *ApplicationEvent) GetMessage() *peersterv1.NodeMessage {
+	if x != nil {
+		if x, ok := x.Payload.(*ApplicationEvent_Message); ok {
+			return x.Message
+		}
+	}
+	return nil
+}
+
+func (x *ApplicationEvent) GetMemberSnapshot() *peersterv1.MemberSnapshot {
+	if x != nil {
+		if x, ok := x.Payload.(*ApplicationEvent_MemberSnapshot); ok {
+			return x.MemberSnapshot
+		}
+	}
+	return nil
+}
+
+func (x *ApplicationEvent) GetMemberChange() *peersterv1.MemberChange {
+	if x != nil {
+		if x, ok := x.Payload.(*ApplicationEvent_MemberChange); ok {
+			return x.MemberChange
+		}
+	}
+	return nil
+}
+
+func (x *ApplicationEvent) GetHasMembership() bool {
+	if x != nil {
+		return x.HasMembership
+	}
+	return false
+}
+
+type isApplicationEvent_Payload interface {
+	isApplicationEvent_Payload()
+}
+
+type ApplicationEvent_Lifecycle struct {
+	// The application must start, stop, pause or resume.
+	Lifecycle ApplicationLifecycle `protobuf:"varint,2,opt,name=lifecycle,proto3,enum=peerster.v1alpha.ApplicationLifecycle,oneof"`
+}
+
+type ApplicationEvent_Message struct {
+	// The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
+	// entry in the log.
+	Message *peersterv1.NodeMessage `protobuf:"bytes,3,opt,name=message,proto3,oneof"`
+}
+
+type ApplicationEvent_MemberSnapshot struct {
+	// All members that the node lists. If the node runs with membership, a snapshot follows each start.
+	MemberSnapshot *peersterv1.MemberSnapshot `protobuf:"bytes,4,opt,name=member_snapshot,json=memberSnapshot,proto3,oneof"`
+}
+
+type ApplicationEvent_MemberChange struct {
+	// A change to one member since the previous snapshot or change.
+	MemberChange *peersterv1.MemberChange `protobuf:"bytes,5,opt,name=member_change,json=memberChange,proto3,oneof"`
+}
+
+func (*ApplicationEvent_Lifecycle) isApplicationEvent_Payload() {}
+
+func (*ApplicationEvent_Message) isApplicationEvent_Payload() {}
+
+func (*ApplicationEvent_MemberSnapshot) isApplicationEvent_Payload() {}
+
+func (*ApplicationEvent_MemberChange) isApplicationEvent_Payload() {}
+
 // Request message for NetworkService.SetSpeed.
 type SetSpeedRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5568,7 +5922,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5580,7 +5934,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5593,7 +5947,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -5619,7 +5973,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5631,7 +5985,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5644,7 +5998,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -5661,7 +6015,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5673,7 +6027,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5686,7 +6040,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -5716,7 +6070,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5728,7 +6082,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5741,7 +6095,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -5778,7 +6132,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5790,7 +6144,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5803,7 +6157,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -5857,7 +6211,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5869,7 +6223,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5882,7 +6236,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -5940,7 +6294,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5952,7 +6306,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5965,7 +6319,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -6062,7 +6416,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6074,7 +6428,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6087,7 +6441,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -6125,7 +6479,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6137,7 +6491,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6150,7 +6504,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -6312,7 +6666,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6324,7 +6678,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6337,7 +6691,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -6380,7 +6734,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6392,7 +6746,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6405,7 +6759,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -6460,7 +6814,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6472,7 +6826,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6485,7 +6839,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -6529,7 +6883,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6541,7 +6895,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6554,7 +6908,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -6584,7 +6938,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6596,7 +6950,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6609,7 +6963,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -6641,7 +6995,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6653,7 +7007,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6666,7 +7020,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -6715,7 +7069,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6727,7 +7081,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6740,7 +7094,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -6816,7 +7170,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6828,7 +7182,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +7195,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -6890,7 +7244,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6902,7 +7256,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6915,7 +7269,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -6961,7 +7315,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6973,7 +7327,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6986,7 +7340,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -7023,7 +7377,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7035,7 +7389,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7048,7 +7402,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -7093,7 +7447,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7105,7 +7459,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7118,7 +7472,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -7205,7 +7559,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7217,7 +7571,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7230,7 +7584,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -7293,7 +7647,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7305,7 +7659,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7318,7 +7672,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -7399,7 +7753,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7411,7 +7765,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7424,7 +7778,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -7498,7 +7852,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7510,7 +7864,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7523,7 +7877,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -7604,7 +7958,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7616,7 +7970,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7629,7 +7983,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -7666,7 +8020,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +8032,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +8045,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -7729,7 +8083,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7741,7 +8095,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7754,7 +8108,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -7814,7 +8168,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7826,7 +8180,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7839,7 +8193,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -7883,7 +8237,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7895,7 +8249,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7908,7 +8262,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -7964,7 +8318,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7976,7 +8330,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7989,7 +8343,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -8032,7 +8386,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8398,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8411,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -8080,7 +8434,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8092,7 +8446,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8105,7 +8459,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -8141,7 +8495,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8153,7 +8507,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8166,7 +8520,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -8217,7 +8571,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8229,7 +8583,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8242,7 +8596,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -8306,7 +8660,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8318,7 +8672,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8331,7 +8685,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -8403,7 +8757,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8415,7 +8769,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8428,7 +8782,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -8464,7 +8818,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8476,7 +8830,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8489,7 +8843,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -8586,7 +8940,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8598,7 +8952,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8611,7 +8965,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -8788,7 +9142,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8800,7 +9154,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8813,7 +9167,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -8865,7 +9219,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8877,7 +9231,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8890,7 +9244,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -8918,7 +9272,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8930,7 +9284,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8943,7 +9297,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -8967,7 +9321,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8979,7 +9333,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8992,7 +9346,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -9029,7 +9383,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9041,7 +9395,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9054,7 +9408,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -9428,7 +9782,26 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\tcondition\"f\n" +
 	"\x10RunUntilResponse\x12#\n" +
 	"\rcondition_met\x18\x01 \x01(\bR\fconditionMet\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"A\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\xb7\x01\n" +
+	"\x14PollEventLoopRequest\x12\x18\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x17\n" +
+	"\aloop_id\x18\x02 \x01(\tR\x06loopId\x12\x14\n" +
+	"\x05nodes\x18\x03 \x03(\tR\x05nodes\x125\n" +
+	"\bdeadline\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bdeadline\x12\x1f\n" +
+	"\vevent_count\x18\x05 \x01(\x04R\n" +
+	"eventCount\"\x99\x01\n" +
+	"\x15PollEventLoopResponse\x12\x17\n" +
+	"\aloop_id\x18\x01 \x01(\tR\x06loopId\x12-\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x128\n" +
+	"\x05event\x18\x03 \x01(\v2\".peerster.v1alpha.ApplicationEventR\x05event\"\xe0\x02\n" +
+	"\x10ApplicationEvent\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12F\n" +
+	"\tlifecycle\x18\x02 \x01(\x0e2&.peerster.v1alpha.ApplicationLifecycleH\x00R\tlifecycle\x124\n" +
+	"\amessage\x18\x03 \x01(\v2\x18.peerster.v1.NodeMessageH\x00R\amessage\x12F\n" +
+	"\x0fmember_snapshot\x18\x04 \x01(\v2\x1b.peerster.v1.MemberSnapshotH\x00R\x0ememberSnapshot\x12@\n" +
+	"\rmember_change\x18\x05 \x01(\v2\x19.peerster.v1.MemberChangeH\x00R\fmemberChange\x12%\n" +
+	"\x0ehas_membership\x18\x06 \x01(\bR\rhasMembershipB\t\n" +
+	"\apayload\"A\n" +
 	"\x0fSetSpeedRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x14\n" +
 	"\x05speed\x18\x02 \x01(\x01R\x05speed\"\x12\n" +
@@ -9755,7 +10128,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x1aOBSTACLE_KIND_LINK_FAILURE\x10\x05\x12\x1d\n" +
 	"\x19OBSTACLE_KIND_PACKET_LOSS\x10\x06\x12\x19\n" +
 	"\x15OBSTACLE_KIND_WAITING\x10\a\x12\x1b\n" +
-	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*\x8f\x03\n" +
+	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*\xc8\x01\n" +
+	"\x14ApplicationLifecycle\x12%\n" +
+	"!APPLICATION_LIFECYCLE_UNSPECIFIED\x10\x00\x12!\n" +
+	"\x1dAPPLICATION_LIFECYCLE_STARTED\x10\x01\x12!\n" +
+	"\x1dAPPLICATION_LIFECYCLE_STOPPED\x10\x02\x12 \n" +
+	"\x1cAPPLICATION_LIFECYCLE_PAUSED\x10\x03\x12!\n" +
+	"\x1dAPPLICATION_LIFECYCLE_RESUMED\x10\x04*\x8f\x03\n" +
 	"\x0eDeliveryStatus\x12\x1f\n" +
 	"\x1bDELIVERY_STATUS_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17DELIVERY_STATUS_ARRIVED\x10\x01\x12\x1d\n" +
@@ -9774,7 +10153,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
 	"\fOUTCOME_FAIL\x10\x02\x12\x13\n" +
-	"\x0fOUTCOME_INVALID\x10\x032\xb3\x14\n" +
+	"\x0fOUTCOME_INVALID\x10\x032\x95\x15\n" +
 	"\x0eNetworkService\x12`\n" +
 	"\rCreateNetwork\x12&.peerster.v1alpha.CreateNetworkRequest\x1a'.peerster.v1alpha.CreateNetworkResponse\x12]\n" +
 	"\fListNetworks\x12%.peerster.v1alpha.ListNetworksRequest\x1a&.peerster.v1alpha.ListNetworksResponse\x12W\n" +
@@ -9800,7 +10179,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"ListFaults\x12#.peerster.v1alpha.ListFaultsRequest\x1a$.peerster.v1alpha.ListFaultsResponse\x12Z\n" +
 	"\vRunTimeline\x12$.peerster.v1alpha.RunTimelineRequest\x1a%.peerster.v1alpha.RunTimelineResponse\x12N\n" +
 	"\aAdvance\x12 .peerster.v1alpha.AdvanceRequest\x1a!.peerster.v1alpha.AdvanceResponse\x12Q\n" +
-	"\bRunUntil\x12!.peerster.v1alpha.RunUntilRequest\x1a\".peerster.v1alpha.RunUntilResponse\x12Q\n" +
+	"\bRunUntil\x12!.peerster.v1alpha.RunUntilRequest\x1a\".peerster.v1alpha.RunUntilResponse\x12`\n" +
+	"\rPollEventLoop\x12&.peerster.v1alpha.PollEventLoopRequest\x1a'.peerster.v1alpha.PollEventLoopResponse\x12Q\n" +
 	"\bSetSpeed\x12!.peerster.v1alpha.SetSpeedRequest\x1a\".peerster.v1alpha.SetSpeedResponse\x12c\n" +
 	"\x0eAwaitConverged\x12'.peerster.v1alpha.AwaitConvergedRequest\x1a(.peerster.v1alpha.AwaitConvergedResponse\x12_\n" +
 	"\fWatchNetwork\x12%.peerster.v1alpha.WatchNetworkRequest\x1a&.peerster.v1alpha.WatchNetworkResponse0\x01\x12N\n" +
@@ -9825,8 +10205,8 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 	return file_peerster_v1alpha_network_proto_rawDescData
 }
 
-var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 117)
+var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 120)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -9835,355 +10215,371 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEventKind)(0),                 // 4: peerster.v1alpha.NetworkEventKind
 	(ProgramInterface)(0),                 // 5: peerster.v1alpha.ProgramInterface
 	(ObstacleKind)(0),                     // 6: peerster.v1alpha.ObstacleKind
-	(DeliveryStatus)(0),                   // 7: peerster.v1alpha.DeliveryStatus
-	(Outcome)(0),                          // 8: peerster.v1alpha.Outcome
-	(*Network)(nil),                       // 9: peerster.v1alpha.Network
-	(*NetworkNode)(nil),                   // 10: peerster.v1alpha.NetworkNode
-	(*NetworkLink)(nil),                   // 11: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),                 // 12: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),                 // 13: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),                    // 14: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),                  // 15: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),                   // 16: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),              // 17: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),                // 18: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),                // 19: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),              // 20: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),                     // 21: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                         // 22: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),                 // 23: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),               // 24: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                       // 25: peerster.v1alpha.NewNode
-	(*Topology)(nil),                      // 26: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                      // 27: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),                  // 28: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),          // 29: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),                  // 30: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 31: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 32: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 33: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 34: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 35: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 36: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 37: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 38: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 39: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 40: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 41: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 42: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 43: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 44: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 45: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 46: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 47: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 48: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 49: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 50: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 51: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 52: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 53: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 54: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 55: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 56: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 57: peerster.v1alpha.RemoveLinksResponse
-	(*AddFaultsRequest)(nil),              // 58: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 59: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 60: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 61: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 62: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 63: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 64: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 65: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 66: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 67: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 68: peerster.v1alpha.RunTimelineRequest
-	(*RunTimelineResponse)(nil),           // 69: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 70: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 71: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 72: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 73: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 74: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 75: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 76: peerster.v1alpha.RunUntilResponse
-	(*SetSpeedRequest)(nil),               // 77: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 78: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 79: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 80: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 81: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 82: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 83: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 84: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 85: peerster.v1alpha.NetworkEvent
-	(*MemberEvent)(nil),                   // 86: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 87: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 88: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 89: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 90: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 91: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 92: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 93: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 94: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 95: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 96: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 97: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 98: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 99: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 100: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 101: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 102: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 103: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 104: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 105: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 106: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 107: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 108: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 109: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 110: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 111: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 112: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 113: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 114: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 115: peerster.v1alpha.NetworkReport
-	(*MembershipReport)(nil),              // 116: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 117: peerster.v1alpha.CoverageTime
-	(*GetReplayRequest)(nil),              // 118: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 119: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 120: peerster.v1alpha.Replay
-	nil,                                   // 121: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 122: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 123: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 124: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 125: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 126: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 127: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 128: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 129: peerster.v1.VersionVectorEntry
-	(peersterv1.EventKind)(0),             // 130: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 131: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 132: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 133: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 134: peerster.v1.MemberChangeReason
+	(ApplicationLifecycle)(0),             // 7: peerster.v1alpha.ApplicationLifecycle
+	(DeliveryStatus)(0),                   // 8: peerster.v1alpha.DeliveryStatus
+	(Outcome)(0),                          // 9: peerster.v1alpha.Outcome
+	(*Network)(nil),                       // 10: peerster.v1alpha.Network
+	(*NetworkNode)(nil),                   // 11: peerster.v1alpha.NetworkNode
+	(*NetworkLink)(nil),                   // 12: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 13: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 14: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 15: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 16: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 17: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 18: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 19: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 20: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 21: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 22: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 23: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 24: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 25: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 26: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 27: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 28: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 29: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 30: peerster.v1alpha.CreateNetworkRequest
+	(*AttachedNode)(nil),                  // 31: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 32: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 33: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 34: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 35: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 36: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 37: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 38: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 39: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 40: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 41: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 42: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 43: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 44: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 45: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 46: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 47: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 48: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 49: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 50: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 51: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 52: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 53: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 54: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 55: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 56: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 57: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 58: peerster.v1alpha.RemoveLinksResponse
+	(*AddFaultsRequest)(nil),              // 59: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 60: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 61: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 62: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 63: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 64: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 65: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 66: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 67: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 68: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 69: peerster.v1alpha.RunTimelineRequest
+	(*RunTimelineResponse)(nil),           // 70: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 71: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 72: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 73: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 74: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 75: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 76: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 77: peerster.v1alpha.RunUntilResponse
+	(*PollEventLoopRequest)(nil),          // 78: peerster.v1alpha.PollEventLoopRequest
+	(*PollEventLoopResponse)(nil),         // 79: peerster.v1alpha.PollEventLoopResponse
+	(*ApplicationEvent)(nil),              // 80: peerster.v1alpha.ApplicationEvent
+	(*SetSpeedRequest)(nil),               // 81: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 82: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 83: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 84: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 85: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 86: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 87: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 88: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 89: peerster.v1alpha.NetworkEvent
+	(*MemberEvent)(nil),                   // 90: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 91: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 92: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 93: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 94: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 95: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 96: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 97: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 98: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 99: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 100: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 101: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 102: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 103: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 104: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 105: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 106: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 107: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 108: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 109: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 110: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 111: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 112: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 113: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 114: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 115: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 116: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 117: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 118: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 119: peerster.v1alpha.NetworkReport
+	(*MembershipReport)(nil),              // 120: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 121: peerster.v1alpha.CoverageTime
+	(*GetReplayRequest)(nil),              // 122: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 123: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 124: peerster.v1alpha.Replay
+	nil,                                   // 125: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 126: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 127: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 128: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 129: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 130: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 131: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 132: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 133: peerster.v1.VersionVectorEntry
+	(*peersterv1.NodeMessage)(nil),        // 134: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 135: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 136: peerster.v1.MemberChange
+	(peersterv1.EventKind)(0),             // 137: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 138: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 139: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 140: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 141: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	126, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	127, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	130, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	131, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	12,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	126, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	15,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	16,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	17,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	126, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	126, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	126, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	126, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	126, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	126, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	126, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	13,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	18,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	14,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	19,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	20,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	21,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	126, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	126, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	126, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	126, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	23,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	13,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	130, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	16,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	17,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	18,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	130, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	130, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	130, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	130, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	130, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	130, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	130, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	14,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	19,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	15,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	20,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	21,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	22,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	130, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	130, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	130, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	130, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	24,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	121, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	24,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	11,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	125, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	25,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	12,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	15,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
 	0,   // 34: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	26,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	27,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	25,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	122, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	28,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	24,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	123, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	30,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	124, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	9,   // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	9,   // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	9,   // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	10,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	22,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	128, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	10,  // 51: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 52: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	25,  // 53: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	10,  // 54: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 55: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 56: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 57: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	27,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	28,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	26,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	126, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	29,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	25,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	127, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	31,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	128, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	10,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	10,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	10,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	11,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	132, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	11,  // 51: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 52: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	26,  // 53: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	11,  // 54: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 55: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 56: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 57: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 58: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	10,  // 59: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 60: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 61: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 62: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	11,  // 63: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	22,  // 64: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	22,  // 65: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	12,  // 66: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 59: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 60: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 61: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 62: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	12,  // 63: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	23,  // 64: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	23,  // 65: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	13,  // 66: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 67: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	126, // 68: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	22,  // 69: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	65,  // 70: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	12,  // 71: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	66,  // 72: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	12,  // 73: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 74: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	25,  // 75: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	12,  // 76: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 77: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	11,  // 78: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	64,  // 79: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	67,  // 80: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	126, // 81: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	126, // 82: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	126, // 83: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	12,  // 84: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	129, // 85: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	81,  // 86: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	72,  // 87: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	73,  // 88: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	74,  // 89: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	126, // 90: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	126, // 91: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	126, // 92: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	126, // 93: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	129, // 94: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 95: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	130, // 96: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	81,  // 97: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	126, // 98: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	131, // 99: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	84,  // 100: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	92,  // 101: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	85,  // 102: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	126, // 103: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	87,  // 104: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	88,  // 105: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 106: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	89,  // 107: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	90,  // 108: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	132, // 109: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	86,  // 110: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	133, // 111: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	134, // 112: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	126, // 113: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	126, // 114: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	126, // 115: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	91,  // 116: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	93,  // 117: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	95,  // 118: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	96,  // 119: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 120: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	11,  // 121: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	99,  // 122: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	97,  // 123: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	100, // 124: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 125: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	11,  // 126: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	126, // 127: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	126, // 128: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	101, // 129: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	101, // 130: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	106, // 131: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	126, // 132: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	126, // 133: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	115, // 134: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	111, // 135: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	8,   // 136: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	112, // 137: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	125, // 138: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	126, // 139: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	114, // 140: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	113, // 141: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	126, // 142: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	126, // 143: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 144: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	126, // 145: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	117, // 146: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	91,  // 147: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	126, // 148: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	116, // 149: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	126, // 150: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	126, // 151: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	120, // 152: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	29,  // 153: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	67,  // 154: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	126, // 155: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	29,  // 156: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	32,  // 157: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	34,  // 158: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	36,  // 159: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	38,  // 160: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	40,  // 161: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	42,  // 162: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	44,  // 163: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	46,  // 164: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	48,  // 165: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	50,  // 166: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	52,  // 167: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	54,  // 168: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	56,  // 169: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	58,  // 170: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	60,  // 171: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	62,  // 172: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	68,  // 173: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	70,  // 174: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	75,  // 175: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	77,  // 176: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	79,  // 177: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	82,  // 178: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	94,  // 179: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	102, // 180: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	104, // 181: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	107, // 182: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	109, // 183: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	118, // 184: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	31,  // 185: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	33,  // 186: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	35,  // 187: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	37,  // 188: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	39,  // 189: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	41,  // 190: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	43,  // 191: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	45,  // 192: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	47,  // 193: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	49,  // 194: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	51,  // 195: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	53,  // 196: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	55,  // 197: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	57,  // 198: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	59,  // 199: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	61,  // 200: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	63,  // 201: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	69,  // 202: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	71,  // 203: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	76,  // 204: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	78,  // 205: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	80,  // 206: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	83,  // 207: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	98,  // 208: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	103, // 209: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	105, // 210: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	108, // 211: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	110, // 212: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	119, // 213: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	185, // [185:214] is the sub-list for method output_type
-	156, // [156:185] is the sub-list for method input_type
-	156, // [156:156] is the sub-list for extension type_name
-	156, // [156:156] is the sub-list for extension extendee
-	0,   // [0:156] is the sub-list for field type_name
+	130, // 68: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	23,  // 69: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	66,  // 70: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	13,  // 71: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	67,  // 72: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	13,  // 73: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 74: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	26,  // 75: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	13,  // 76: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 77: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	12,  // 78: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	65,  // 79: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	68,  // 80: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	130, // 81: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	130, // 82: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	130, // 83: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	13,  // 84: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	133, // 85: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	85,  // 86: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	73,  // 87: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	74,  // 88: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	75,  // 89: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	130, // 90: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	130, // 91: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	130, // 92: peerster.v1alpha.PollEventLoopRequest.deadline:type_name -> google.protobuf.Duration
+	130, // 93: peerster.v1alpha.PollEventLoopResponse.time:type_name -> google.protobuf.Duration
+	80,  // 94: peerster.v1alpha.PollEventLoopResponse.event:type_name -> peerster.v1alpha.ApplicationEvent
+	7,   // 95: peerster.v1alpha.ApplicationEvent.lifecycle:type_name -> peerster.v1alpha.ApplicationLifecycle
+	134, // 96: peerster.v1alpha.ApplicationEvent.message:type_name -> peerster.v1.NodeMessage
+	135, // 97: peerster.v1alpha.ApplicationEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	136, // 98: peerster.v1alpha.ApplicationEvent.member_change:type_name -> peerster.v1.MemberChange
+	130, // 99: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	130, // 100: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	133, // 101: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 102: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	137, // 103: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	85,  // 104: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	130, // 105: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	138, // 106: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	88,  // 107: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	96,  // 108: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	89,  // 109: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	130, // 110: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	91,  // 111: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	92,  // 112: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 113: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	93,  // 114: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	94,  // 115: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	139, // 116: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	90,  // 117: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	140, // 118: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	141, // 119: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	130, // 120: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	130, // 121: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	130, // 122: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	95,  // 123: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	97,  // 124: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	99,  // 125: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	100, // 126: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	8,   // 127: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	12,  // 128: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	103, // 129: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	101, // 130: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	104, // 131: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 132: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	12,  // 133: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	130, // 134: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	130, // 135: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	105, // 136: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	105, // 137: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	110, // 138: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	130, // 139: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	130, // 140: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	119, // 141: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	115, // 142: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 143: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	116, // 144: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	129, // 145: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	130, // 146: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	118, // 147: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	117, // 148: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	130, // 149: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	130, // 150: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 151: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	130, // 152: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	121, // 153: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	95,  // 154: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	130, // 155: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	120, // 156: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	130, // 157: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	130, // 158: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	124, // 159: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	30,  // 160: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	68,  // 161: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	130, // 162: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	30,  // 163: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	33,  // 164: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	35,  // 165: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	37,  // 166: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	39,  // 167: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	41,  // 168: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	43,  // 169: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	45,  // 170: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	47,  // 171: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	49,  // 172: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	51,  // 173: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	53,  // 174: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	55,  // 175: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	57,  // 176: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	59,  // 177: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	61,  // 178: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	63,  // 179: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	69,  // 180: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	71,  // 181: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	76,  // 182: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	78,  // 183: peerster.v1alpha.NetworkService.PollEventLoop:input_type -> peerster.v1alpha.PollEventLoopRequest
+	81,  // 184: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	83,  // 185: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	86,  // 186: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	98,  // 187: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	106, // 188: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	108, // 189: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	111, // 190: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	113, // 191: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	122, // 192: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	32,  // 193: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	34,  // 194: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	36,  // 195: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	38,  // 196: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	40,  // 197: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	42,  // 198: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	44,  // 199: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	46,  // 200: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	48,  // 201: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	50,  // 202: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	52,  // 203: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	54,  // 204: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	56,  // 205: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	58,  // 206: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	60,  // 207: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	62,  // 208: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	64,  // 209: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	70,  // 210: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	72,  // 211: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	77,  // 212: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	79,  // 213: peerster.v1alpha.NetworkService.PollEventLoop:output_type -> peerster.v1alpha.PollEventLoopResponse
+	82,  // 214: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	84,  // 215: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	87,  // 216: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	102, // 217: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	107, // 218: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	109, // 219: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	112, // 220: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	114, // 221: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	123, // 222: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	193, // [193:223] is the sub-list for method output_type
+	163, // [163:193] is the sub-list for method input_type
+	163, // [163:163] is the sub-list for extension type_name
+	163, // [163:163] is the sub-list for extension extendee
+	0,   // [0:163] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -10236,13 +10632,19 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[70].OneofWrappers = []any{
+		(*ApplicationEvent_Lifecycle)(nil),
+		(*ApplicationEvent_Message)(nil),
+		(*ApplicationEvent_MemberSnapshot)(nil),
+		(*ApplicationEvent_MemberChange)(nil),
+	}
+	file_peerster_v1alpha_network_proto_msgTypes[77].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[76].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -10251,18 +10653,18 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Trace)(nil),
 		(*NetworkEvent_Member)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[84].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[90].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[92].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[87].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[93].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[95].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[98].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   117,
+			NumEnums:      10,
+			NumMessages:   120,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -70,6 +70,7 @@ const (
 	NetworkService_RunTimeline_FullMethodName     = "/peerster.v1alpha.NetworkService/RunTimeline"
 	NetworkService_Advance_FullMethodName         = "/peerster.v1alpha.NetworkService/Advance"
 	NetworkService_RunUntil_FullMethodName        = "/peerster.v1alpha.NetworkService/RunUntil"
+	NetworkService_PollEventLoop_FullMethodName   = "/peerster.v1alpha.NetworkService/PollEventLoop"
 	NetworkService_SetSpeed_FullMethodName        = "/peerster.v1alpha.NetworkService/SetSpeed"
 	NetworkService_AwaitConverged_FullMethodName  = "/peerster.v1alpha.NetworkService/AwaitConverged"
 	NetworkService_WatchNetwork_FullMethodName    = "/peerster.v1alpha.NetworkService/WatchNetwork"
@@ -214,6 +215,20 @@ type NetworkServiceClient interface {
 	//
 	// A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
 	RunUntil(ctx context.Context, in *RunUntilRequest, opts ...grpc.CallOption) (*RunUntilResponse, error)
+	// Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+	// event loops of the client libraries are built on this method.
+	//
+	// Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+	// it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+	// The nodes then take turns in the order in which they were added to the network.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+	// - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+	// - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+	PollEventLoop(ctx context.Context, in *PollEventLoopRequest, opts ...grpc.CallOption) (*PollEventLoopResponse, error)
 	// Sets the rate at which the virtual time of an emulated network advances.
 	//
 	// Errors:
@@ -492,6 +507,16 @@ func (c *networkServiceClient) RunUntil(ctx context.Context, in *RunUntilRequest
 	return out, nil
 }
 
+func (c *networkServiceClient) PollEventLoop(ctx context.Context, in *PollEventLoopRequest, opts ...grpc.CallOption) (*PollEventLoopResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PollEventLoopResponse)
+	err := c.cc.Invoke(ctx, NetworkService_PollEventLoop_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *networkServiceClient) SetSpeed(ctx context.Context, in *SetSpeedRequest, opts ...grpc.CallOption) (*SetSpeedResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetSpeedResponse)
@@ -724,6 +749,20 @@ type NetworkServiceServer interface {
 	//
 	// A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
 	RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error)
+	// Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+	// event loops of the client libraries are built on this method.
+	//
+	// Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+	// it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+	// The nodes then take turns in the order in which they were added to the network.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+	// - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+	// - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+	PollEventLoop(context.Context, *PollEventLoopRequest) (*PollEventLoopResponse, error)
 	// Sets the rate at which the virtual time of an emulated network advances.
 	//
 	// Errors:
@@ -861,6 +900,9 @@ func (UnimplementedNetworkServiceServer) Advance(context.Context, *AdvanceReques
 }
 func (UnimplementedNetworkServiceServer) RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method RunUntil not implemented")
+}
+func (UnimplementedNetworkServiceServer) PollEventLoop(context.Context, *PollEventLoopRequest) (*PollEventLoopResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method PollEventLoop not implemented")
 }
 func (UnimplementedNetworkServiceServer) SetSpeed(context.Context, *SetSpeedRequest) (*SetSpeedResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SetSpeed not implemented")
@@ -1270,6 +1312,24 @@ func _NetworkService_RunUntil_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NetworkService_PollEventLoop_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PollEventLoopRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServiceServer).PollEventLoop(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NetworkService_PollEventLoop_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServiceServer).PollEventLoop(ctx, req.(*PollEventLoopRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _NetworkService_SetSpeed_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetSpeedRequest)
 	if err := dec(in); err != nil {
@@ -1511,6 +1571,10 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RunUntil",
 			Handler:    _NetworkService_RunUntil_Handler,
+		},
+		{
+			MethodName: "PollEventLoop",
+			Handler:    _NetworkService_PollEventLoop_Handler,
 		},
 		{
 			MethodName: "SetSpeed",

@@ -13,12 +13,15 @@ import {
   EventKind,
   eventKindFromJSON,
   eventKindToJSON,
+  MemberChange,
   MemberChangeReason,
   memberChangeReasonFromJSON,
   memberChangeReasonToJSON,
+  MemberSnapshot,
   MemberState,
   memberStateFromJSON,
   memberStateToJSON,
+  NodeMessage,
   Setting,
   Subscribed,
   TraceEvent,
@@ -527,6 +530,66 @@ export function obstacleKindToJSON(object: ObstacleKind): string {
     case ObstacleKind.OBSTACLE_KIND_IN_FLIGHT:
       return "OBSTACLE_KIND_IN_FLIGHT";
     case ObstacleKind.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** A change in the state of an application, which follows the state of its node. */
+export enum ApplicationLifecycle {
+  /** APPLICATION_LIFECYCLE_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  APPLICATION_LIFECYCLE_UNSPECIFIED = 0,
+  /** APPLICATION_LIFECYCLE_STARTED - The node is up, and a new instance of the application must start. */
+  APPLICATION_LIFECYCLE_STARTED = 1,
+  /**
+   * APPLICATION_LIFECYCLE_STOPPED - The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
+   * has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
+   */
+  APPLICATION_LIFECYCLE_STOPPED = 2,
+  /** APPLICATION_LIFECYCLE_PAUSED - The node is paused. The application receives no messages or member changes, and must not run its timers. */
+  APPLICATION_LIFECYCLE_PAUSED = 3,
+  /** APPLICATION_LIFECYCLE_RESUMED - The node is no longer paused. */
+  APPLICATION_LIFECYCLE_RESUMED = 4,
+  UNRECOGNIZED = -1,
+}
+
+export function applicationLifecycleFromJSON(object: any): ApplicationLifecycle {
+  switch (object) {
+    case 0:
+    case "APPLICATION_LIFECYCLE_UNSPECIFIED":
+      return ApplicationLifecycle.APPLICATION_LIFECYCLE_UNSPECIFIED;
+    case 1:
+    case "APPLICATION_LIFECYCLE_STARTED":
+      return ApplicationLifecycle.APPLICATION_LIFECYCLE_STARTED;
+    case 2:
+    case "APPLICATION_LIFECYCLE_STOPPED":
+      return ApplicationLifecycle.APPLICATION_LIFECYCLE_STOPPED;
+    case 3:
+    case "APPLICATION_LIFECYCLE_PAUSED":
+      return ApplicationLifecycle.APPLICATION_LIFECYCLE_PAUSED;
+    case 4:
+    case "APPLICATION_LIFECYCLE_RESUMED":
+      return ApplicationLifecycle.APPLICATION_LIFECYCLE_RESUMED;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return ApplicationLifecycle.UNRECOGNIZED;
+  }
+}
+
+export function applicationLifecycleToJSON(object: ApplicationLifecycle): string {
+  switch (object) {
+    case ApplicationLifecycle.APPLICATION_LIFECYCLE_UNSPECIFIED:
+      return "APPLICATION_LIFECYCLE_UNSPECIFIED";
+    case ApplicationLifecycle.APPLICATION_LIFECYCLE_STARTED:
+      return "APPLICATION_LIFECYCLE_STARTED";
+    case ApplicationLifecycle.APPLICATION_LIFECYCLE_STOPPED:
+      return "APPLICATION_LIFECYCLE_STOPPED";
+    case ApplicationLifecycle.APPLICATION_LIFECYCLE_PAUSED:
+      return "APPLICATION_LIFECYCLE_PAUSED";
+    case ApplicationLifecycle.APPLICATION_LIFECYCLE_RESUMED:
+      return "APPLICATION_LIFECYCLE_RESUMED";
+    case ApplicationLifecycle.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -1734,6 +1797,74 @@ export interface RunUntilResponse {
   conditionMet: boolean;
   /** The network time when the call returned. */
   time: Duration | undefined;
+}
+
+/** Request message for NetworkService.PollEventLoop. */
+export interface PollEventLoopRequest {
+  /** The name of the network. Can be empty if the server has exactly one network. */
+  network: string;
+  /**
+   * Optional. The `loop_id` of the previous response. If empty, the server creates a loop, which stores the position of
+   * each application in its node's messages and member changes. A network keeps the 64 most recently polled loops.
+   */
+  loopId: string;
+  /**
+   * Optional. The names of all nodes that run an application. A node that was not in the previous request produces a
+   * `started` event as soon as it is up. If the list is empty, the server deletes the loop, and the call only waits for
+   * the deadline.
+   */
+  nodes: string[];
+  /**
+   * Required. The network time at which the call returns without an event. Events that are ready at exactly this time
+   * are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
+   * return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers.
+   */
+  deadline:
+    | Duration
+    | undefined;
+  /**
+   * Optional. The number of events that the client has received from this loop. If the previous response was lost, for
+   * example because the call was canceled, the server returns its event again.
+   */
+  eventCount: bigint;
+}
+
+/** Response message for NetworkService.PollEventLoop. */
+export interface PollEventLoopResponse {
+  /** The value to pass as `loop_id` in the next request. Empty if the request listed no nodes. */
+  loopId: string;
+  /** The network time when the call returned. */
+  time:
+    | Duration
+    | undefined;
+  /** The next event. Unset if the deadline was reached first. */
+  event: ApplicationEvent | undefined;
+}
+
+/** An event for the application that runs on a node. */
+export interface ApplicationEvent {
+  /** The name of the node. */
+  node: string;
+  /** The details of the event. */
+  payload:
+    | //
+    /** The application must start, stop, pause or resume. */
+    { $case: "lifecycle"; value: ApplicationLifecycle }
+    | //
+    /**
+     * The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
+     * entry in the log.
+     */
+    { $case: "message"; value: NodeMessage }
+    | //
+    /** All members that the node lists. If the node runs with membership, a snapshot follows each start. */
+    { $case: "memberSnapshot"; value: MemberSnapshot }
+    | //
+    /** A change to one member since the previous snapshot or change. */
+    { $case: "memberChange"; value: MemberChange }
+    | undefined;
+  /** True if the node runs with membership. Set only with APPLICATION_LIFECYCLE_STARTED. */
+  hasMembership: boolean;
 }
 
 /** Request message for NetworkService.SetSpeed. */
@@ -10535,6 +10666,444 @@ export const RunUntilResponse: MessageFns<RunUntilResponse> = {
   },
 };
 
+function createBasePollEventLoopRequest(): PollEventLoopRequest {
+  return { network: "", loopId: "", nodes: [], deadline: undefined, eventCount: 0n };
+}
+
+export const PollEventLoopRequest: MessageFns<PollEventLoopRequest> = {
+  encode(message: PollEventLoopRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.network !== "") {
+      writer.uint32(10).string(message.network);
+    }
+    if (message.loopId !== "") {
+      writer.uint32(18).string(message.loopId);
+    }
+    for (const v of message.nodes) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.deadline !== undefined) {
+      Duration.encode(message.deadline, writer.uint32(34).fork()).join();
+    }
+    if (message.eventCount !== 0n) {
+      if (BigInt.asUintN(64, message.eventCount) !== message.eventCount) {
+        throw new globalThis.Error("value provided for field message.eventCount of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.eventCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PollEventLoopRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePollEventLoopRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.network = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.loopId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nodes.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.deadline = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.eventCount = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PollEventLoopRequest {
+    return {
+      network: isSet(object.network) ? globalThis.String(object.network) : "",
+      loopId: isSet(object.loopId)
+        ? globalThis.String(object.loopId)
+        : isSet(object.loop_id)
+        ? globalThis.String(object.loop_id)
+        : "",
+      nodes: globalThis.Array.isArray(object?.nodes) ? object.nodes.map((e: any) => globalThis.String(e)) : [],
+      deadline: isSet(object.deadline) ? Duration.fromJSON(object.deadline) : undefined,
+      eventCount: isSet(object.eventCount)
+        ? BigInt(object.eventCount)
+        : isSet(object.event_count)
+        ? BigInt(object.event_count)
+        : 0n,
+    };
+  },
+
+  toJSON(message: PollEventLoopRequest): unknown {
+    const obj: any = {};
+    if (message.network !== "") {
+      obj.network = message.network;
+    }
+    if (message.loopId !== "") {
+      obj.loopId = message.loopId;
+    }
+    if (message.nodes?.length) {
+      obj.nodes = message.nodes;
+    }
+    if (message.deadline !== undefined) {
+      obj.deadline = Duration.toJSON(message.deadline);
+    }
+    if (message.eventCount !== 0n) {
+      obj.eventCount = message.eventCount.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<PollEventLoopRequest>): PollEventLoopRequest {
+    return PollEventLoopRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PollEventLoopRequest>): PollEventLoopRequest {
+    const message = createBasePollEventLoopRequest();
+    message.network = object.network ?? "";
+    message.loopId = object.loopId ?? "";
+    message.nodes = object.nodes?.map((e) => e) || [];
+    message.deadline = (object.deadline !== undefined && object.deadline !== null)
+      ? Duration.fromPartial(object.deadline)
+      : undefined;
+    message.eventCount = (object.eventCount !== undefined && object.eventCount !== null)
+      ? BigInt(object.eventCount)
+      : 0n;
+    return message;
+  },
+};
+
+function createBasePollEventLoopResponse(): PollEventLoopResponse {
+  return { loopId: "", time: undefined, event: undefined };
+}
+
+export const PollEventLoopResponse: MessageFns<PollEventLoopResponse> = {
+  encode(message: PollEventLoopResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.loopId !== "") {
+      writer.uint32(10).string(message.loopId);
+    }
+    if (message.time !== undefined) {
+      Duration.encode(message.time, writer.uint32(18).fork()).join();
+    }
+    if (message.event !== undefined) {
+      ApplicationEvent.encode(message.event, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PollEventLoopResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePollEventLoopResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.loopId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.time = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.event = ApplicationEvent.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PollEventLoopResponse {
+    return {
+      loopId: isSet(object.loopId)
+        ? globalThis.String(object.loopId)
+        : isSet(object.loop_id)
+        ? globalThis.String(object.loop_id)
+        : "",
+      time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
+      event: isSet(object.event) ? ApplicationEvent.fromJSON(object.event) : undefined,
+    };
+  },
+
+  toJSON(message: PollEventLoopResponse): unknown {
+    const obj: any = {};
+    if (message.loopId !== "") {
+      obj.loopId = message.loopId;
+    }
+    if (message.time !== undefined) {
+      obj.time = Duration.toJSON(message.time);
+    }
+    if (message.event !== undefined) {
+      obj.event = ApplicationEvent.toJSON(message.event);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<PollEventLoopResponse>): PollEventLoopResponse {
+    return PollEventLoopResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PollEventLoopResponse>): PollEventLoopResponse {
+    const message = createBasePollEventLoopResponse();
+    message.loopId = object.loopId ?? "";
+    message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
+    message.event = (object.event !== undefined && object.event !== null)
+      ? ApplicationEvent.fromPartial(object.event)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseApplicationEvent(): ApplicationEvent {
+  return { node: "", payload: undefined, hasMembership: false };
+}
+
+export const ApplicationEvent: MessageFns<ApplicationEvent> = {
+  encode(message: ApplicationEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    switch (message.payload?.$case) {
+      case "lifecycle":
+        writer.uint32(16).int32(message.payload.value);
+        break;
+      case "message":
+        NodeMessage.encode(message.payload.value, writer.uint32(26).fork()).join();
+        break;
+      case "memberSnapshot":
+        MemberSnapshot.encode(message.payload.value, writer.uint32(34).fork()).join();
+        break;
+      case "memberChange":
+        MemberChange.encode(message.payload.value, writer.uint32(42).fork()).join();
+        break;
+    }
+    if (message.hasMembership !== false) {
+      writer.uint32(48).bool(message.hasMembership);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ApplicationEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseApplicationEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.payload = { $case: "lifecycle", value: reader.int32() as any };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.payload = { $case: "message", value: NodeMessage.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.payload = { $case: "memberSnapshot", value: MemberSnapshot.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.payload = { $case: "memberChange", value: MemberChange.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.hasMembership = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ApplicationEvent {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      payload: isSet(object.lifecycle)
+        ? { $case: "lifecycle", value: applicationLifecycleFromJSON(object.lifecycle) }
+        : isSet(object.message)
+        ? { $case: "message", value: NodeMessage.fromJSON(object.message) }
+        : isSet(object.memberSnapshot)
+        ? { $case: "memberSnapshot", value: MemberSnapshot.fromJSON(object.memberSnapshot) }
+        : isSet(object.member_snapshot)
+        ? { $case: "memberSnapshot", value: MemberSnapshot.fromJSON(object.member_snapshot) }
+        : isSet(object.memberChange)
+        ? { $case: "memberChange", value: MemberChange.fromJSON(object.memberChange) }
+        : isSet(object.member_change)
+        ? { $case: "memberChange", value: MemberChange.fromJSON(object.member_change) }
+        : undefined,
+      hasMembership: isSet(object.hasMembership)
+        ? globalThis.Boolean(object.hasMembership)
+        : isSet(object.has_membership)
+        ? globalThis.Boolean(object.has_membership)
+        : false,
+    };
+  },
+
+  toJSON(message: ApplicationEvent): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.payload?.$case === "lifecycle") {
+      obj.lifecycle = applicationLifecycleToJSON(message.payload.value);
+    } else if (message.payload?.$case === "message") {
+      obj.message = NodeMessage.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "memberSnapshot") {
+      obj.memberSnapshot = MemberSnapshot.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "memberChange") {
+      obj.memberChange = MemberChange.toJSON(message.payload.value);
+    }
+    if (message.hasMembership !== false) {
+      obj.hasMembership = message.hasMembership;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ApplicationEvent>): ApplicationEvent {
+    return ApplicationEvent.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ApplicationEvent>): ApplicationEvent {
+    const message = createBaseApplicationEvent();
+    message.node = object.node ?? "";
+    switch (object.payload?.$case) {
+      case "lifecycle": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "lifecycle", value: object.payload.value };
+        }
+        break;
+      }
+      case "message": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "message", value: NodeMessage.fromPartial(object.payload.value) };
+        }
+        break;
+      }
+      case "memberSnapshot": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "memberSnapshot", value: MemberSnapshot.fromPartial(object.payload.value) };
+        }
+        break;
+      }
+      case "memberChange": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "memberChange", value: MemberChange.fromPartial(object.payload.value) };
+        }
+        break;
+      }
+    }
+    message.hasMembership = object.hasMembership ?? false;
+    return message;
+  },
+};
+
 function createBaseSetSpeedRequest(): SetSpeedRequest {
   return { network: "", speed: 0 };
 }
@@ -16941,6 +17510,29 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
+     * Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+     * event loops of the client libraries are built on this method.
+     *
+     * Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+     * it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+     * The nodes then take turns in the order in which they were added to the network.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+     * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+     * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+     */
+    pollEventLoop: {
+      name: "PollEventLoop",
+      requestType: PollEventLoopRequest as typeof PollEventLoopRequest,
+      requestStream: false,
+      responseType: PollEventLoopResponse as typeof PollEventLoopResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
      * Sets the rate at which the virtual time of an emulated network advances.
      *
      * Errors:
@@ -17288,6 +17880,25 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    */
   runUntil(request: RunUntilRequest, context: CallContext & CallContextExt): Promise<DeepPartial<RunUntilResponse>>;
   /**
+   * Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+   * event loops of the client libraries are built on this method.
+   *
+   * Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+   * it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+   * The nodes then take turns in the order in which they were added to the network.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+   * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+   * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+   */
+  pollEventLoop(
+    request: PollEventLoopRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<PollEventLoopResponse>>;
+  /**
    * Sets the rate at which the virtual time of an emulated network advances.
    *
    * Errors:
@@ -17582,6 +18193,25 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
    */
   runUntil(request: DeepPartial<RunUntilRequest>, options?: CallOptions & CallOptionsExt): Promise<RunUntilResponse>;
+  /**
+   * Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+   * event loops of the client libraries are built on this method.
+   *
+   * Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+   * it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+   * The nodes then take turns in the order in which they were added to the network.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+   * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+   * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+   */
+  pollEventLoop(
+    request: DeepPartial<PollEventLoopRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<PollEventLoopResponse>;
   /**
    * Sets the rate at which the virtual time of an emulated network advances.
    *

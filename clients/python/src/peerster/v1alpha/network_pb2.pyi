@@ -332,6 +332,42 @@ OBSTACLE_KIND_IN_FLIGHT: ObstacleKind.ValueType  # 8
 """The rumor is still propagating and has not reached any of the node's neighbors."""
 global___ObstacleKind = ObstacleKind
 
+class _ApplicationLifecycle:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _ApplicationLifecycleEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_ApplicationLifecycle.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    APPLICATION_LIFECYCLE_UNSPECIFIED: _ApplicationLifecycle.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    APPLICATION_LIFECYCLE_STARTED: _ApplicationLifecycle.ValueType  # 1
+    """The node is up, and a new instance of the application must start."""
+    APPLICATION_LIFECYCLE_STOPPED: _ApplicationLifecycle.ValueType  # 2
+    """The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
+    has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
+    """
+    APPLICATION_LIFECYCLE_PAUSED: _ApplicationLifecycle.ValueType  # 3
+    """The node is paused. The application receives no messages or member changes, and must not run its timers."""
+    APPLICATION_LIFECYCLE_RESUMED: _ApplicationLifecycle.ValueType  # 4
+    """The node is no longer paused."""
+
+class ApplicationLifecycle(_ApplicationLifecycle, metaclass=_ApplicationLifecycleEnumTypeWrapper):
+    """A change in the state of an application, which follows the state of its node."""
+
+APPLICATION_LIFECYCLE_UNSPECIFIED: ApplicationLifecycle.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+APPLICATION_LIFECYCLE_STARTED: ApplicationLifecycle.ValueType  # 1
+"""The node is up, and a new instance of the application must start."""
+APPLICATION_LIFECYCLE_STOPPED: ApplicationLifecycle.ValueType  # 2
+"""The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
+has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
+"""
+APPLICATION_LIFECYCLE_PAUSED: ApplicationLifecycle.ValueType  # 3
+"""The node is paused. The application receives no messages or member changes, and must not run its timers."""
+APPLICATION_LIFECYCLE_RESUMED: ApplicationLifecycle.ValueType  # 4
+"""The node is no longer paused."""
+global___ApplicationLifecycle = ApplicationLifecycle
+
 class _DeliveryStatus:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -2699,6 +2735,134 @@ class RunUntilResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["condition_met", b"condition_met", "time", b"time"]) -> None: ...
 
 global___RunUntilResponse = RunUntilResponse
+
+@typing.final
+class PollEventLoopRequest(google.protobuf.message.Message):
+    """Request message for NetworkService.PollEventLoop."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NETWORK_FIELD_NUMBER: builtins.int
+    LOOP_ID_FIELD_NUMBER: builtins.int
+    NODES_FIELD_NUMBER: builtins.int
+    DEADLINE_FIELD_NUMBER: builtins.int
+    EVENT_COUNT_FIELD_NUMBER: builtins.int
+    network: builtins.str
+    """The name of the network. Can be empty if the server has exactly one network."""
+    loop_id: builtins.str
+    """Optional. The `loop_id` of the previous response. If empty, the server creates a loop, which stores the position of
+    each application in its node's messages and member changes. A network keeps the 64 most recently polled loops.
+    """
+    event_count: builtins.int
+    """Optional. The number of events that the client has received from this loop. If the previous response was lost, for
+    example because the call was canceled, the server returns its event again.
+    """
+    @property
+    def nodes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Optional. The names of all nodes that run an application. A node that was not in the previous request produces a
+        `started` event as soon as it is up. If the list is empty, the server deletes the loop, and the call only waits for
+        the deadline.
+        """
+
+    @property
+    def deadline(self) -> google.protobuf.duration_pb2.Duration:
+        """Required. The network time at which the call returns without an event. Events that are ready at exactly this time
+        are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
+        return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers.
+        """
+
+    def __init__(
+        self,
+        *,
+        network: builtins.str = ...,
+        loop_id: builtins.str = ...,
+        nodes: collections.abc.Iterable[builtins.str] | None = ...,
+        deadline: google.protobuf.duration_pb2.Duration | None = ...,
+        event_count: builtins.int = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["deadline", b"deadline"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["deadline", b"deadline", "event_count", b"event_count", "loop_id", b"loop_id", "network", b"network", "nodes", b"nodes"]) -> None: ...
+
+global___PollEventLoopRequest = PollEventLoopRequest
+
+@typing.final
+class PollEventLoopResponse(google.protobuf.message.Message):
+    """Response message for NetworkService.PollEventLoop."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    LOOP_ID_FIELD_NUMBER: builtins.int
+    TIME_FIELD_NUMBER: builtins.int
+    EVENT_FIELD_NUMBER: builtins.int
+    loop_id: builtins.str
+    """The value to pass as `loop_id` in the next request. Empty if the request listed no nodes."""
+    @property
+    def time(self) -> google.protobuf.duration_pb2.Duration:
+        """The network time when the call returned."""
+
+    @property
+    def event(self) -> global___ApplicationEvent:
+        """The next event. Unset if the deadline was reached first."""
+
+    def __init__(
+        self,
+        *,
+        loop_id: builtins.str = ...,
+        time: google.protobuf.duration_pb2.Duration | None = ...,
+        event: global___ApplicationEvent | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["event", b"event", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["event", b"event", "loop_id", b"loop_id", "time", b"time"]) -> None: ...
+
+global___PollEventLoopResponse = PollEventLoopResponse
+
+@typing.final
+class ApplicationEvent(google.protobuf.message.Message):
+    """An event for the application that runs on a node."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: builtins.int
+    LIFECYCLE_FIELD_NUMBER: builtins.int
+    MESSAGE_FIELD_NUMBER: builtins.int
+    MEMBER_SNAPSHOT_FIELD_NUMBER: builtins.int
+    MEMBER_CHANGE_FIELD_NUMBER: builtins.int
+    HAS_MEMBERSHIP_FIELD_NUMBER: builtins.int
+    node: builtins.str
+    """The name of the node."""
+    lifecycle: global___ApplicationLifecycle.ValueType
+    """The application must start, stop, pause or resume."""
+    has_membership: builtins.bool
+    """True if the node runs with membership. Set only with APPLICATION_LIFECYCLE_STARTED."""
+    @property
+    def message(self) -> peerster.v1.node_pb2.NodeMessage:
+        """The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
+        entry in the log.
+        """
+
+    @property
+    def member_snapshot(self) -> peerster.v1.node_pb2.MemberSnapshot:
+        """All members that the node lists. If the node runs with membership, a snapshot follows each start."""
+
+    @property
+    def member_change(self) -> peerster.v1.node_pb2.MemberChange:
+        """A change to one member since the previous snapshot or change."""
+
+    def __init__(
+        self,
+        *,
+        node: builtins.str = ...,
+        lifecycle: global___ApplicationLifecycle.ValueType = ...,
+        message: peerster.v1.node_pb2.NodeMessage | None = ...,
+        member_snapshot: peerster.v1.node_pb2.MemberSnapshot | None = ...,
+        member_change: peerster.v1.node_pb2.MemberChange | None = ...,
+        has_membership: builtins.bool = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["lifecycle", b"lifecycle", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["has_membership", b"has_membership", "lifecycle", b"lifecycle", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "node", b"node", "payload", b"payload"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["lifecycle", "message", "member_snapshot", "member_change"] | None: ...
+
+global___ApplicationEvent = ApplicationEvent
 
 @typing.final
 class SetSpeedRequest(google.protobuf.message.Message):

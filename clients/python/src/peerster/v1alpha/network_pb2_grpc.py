@@ -135,6 +135,11 @@ class NetworkServiceStub(object):
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilResponse.FromString,
                 _registered_method=True)
+        self.PollEventLoop = channel.unary_unary(
+                '/peerster.v1alpha.NetworkService/PollEventLoop',
+                request_serializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopResponse.FromString,
+                _registered_method=True)
         self.SetSpeed = channel.unary_unary(
                 '/peerster.v1alpha.NetworkService/SetSpeed',
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.SetSpeedRequest.SerializeToString,
@@ -413,6 +418,25 @@ class NetworkServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PollEventLoop(self, request, context):
+        """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+        event loops of the client libraries are built on this method.
+
+        Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+        it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+        The nodes then take turns in the order in which they were added to the network.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+        - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+        - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def SetSpeed(self, request, context):
         """Sets the rate at which the virtual time of an emulated network advances.
 
@@ -628,6 +652,11 @@ def add_NetworkServiceServicer_to_server(servicer, server):
                     servicer.RunUntil,
                     request_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilRequest.FromString,
                     response_serializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilResponse.SerializeToString,
+            ),
+            'PollEventLoop': grpc.unary_unary_rpc_method_handler(
+                    servicer.PollEventLoop,
+                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopRequest.FromString,
+                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopResponse.SerializeToString,
             ),
             'SetSpeed': grpc.unary_unary_rpc_method_handler(
                     servicer.SetSpeed,
@@ -1216,6 +1245,33 @@ class NetworkService(object):
             '/peerster.v1alpha.NetworkService/RunUntil',
             peerster_dot_v1alpha_dot_network__pb2.RunUntilRequest.SerializeToString,
             peerster_dot_v1alpha_dot_network__pb2.RunUntilResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PollEventLoop(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1alpha.NetworkService/PollEventLoop',
+            peerster_dot_v1alpha_dot_network__pb2.PollEventLoopRequest.SerializeToString,
+            peerster_dot_v1alpha_dot_network__pb2.PollEventLoopResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -273,6 +273,25 @@ class NetworkServiceStub:
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
     """
 
+    PollEventLoop: grpc.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.PollEventLoopRequest,
+        peerster.v1alpha.network_pb2.PollEventLoopResponse,
+    ]
+    """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+    event loops of the client libraries are built on this method.
+
+    Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+    it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+    The nodes then take turns in the order in which they were added to the network.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+    - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+    - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+    """
+
     SetSpeed: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.SetSpeedRequest,
         peerster.v1alpha.network_pb2.SetSpeedResponse,
@@ -608,6 +627,25 @@ class NetworkServiceAsyncStub:
     """Runs the network until a condition is met or the timeout expires.
 
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+    """
+
+    PollEventLoop: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.PollEventLoopRequest,
+        peerster.v1alpha.network_pb2.PollEventLoopResponse,
+    ]
+    """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+    event loops of the client libraries are built on this method.
+
+    Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+    it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+    The nodes then take turns in the order in which they were added to the network.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+    - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+    - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
     """
 
     SetSpeed: grpc.aio.UnaryUnaryMultiCallable[
@@ -985,6 +1023,27 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         """Runs the network until a condition is met or the timeout expires.
 
         A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+        """
+
+    @abc.abstractmethod
+    def PollEventLoop(
+        self,
+        request: peerster.v1alpha.network_pb2.PollEventLoopRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1alpha.network_pb2.PollEventLoopResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.PollEventLoopResponse]]:
+        """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
+        event loops of the client libraries are built on this method.
+
+        Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
+        it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
+        The nodes then take turns in the order in which they were added to the network.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
+        - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
+        - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
         """
 
     @abc.abstractmethod
