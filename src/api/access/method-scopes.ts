@@ -60,6 +60,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     RunTimeline: 'write',
     Advance: 'write',
     RunUntil: 'write',
+    PollEventLoop: 'write',
     SetSpeed: 'write',
     AwaitConverged: 'write', // Waiting requires `write` because it advances virtual time.
     WatchNetwork: 'read',

@@ -99,7 +99,7 @@ const listMembers: NodeHandler<'listMembers', ReaderContext> = async ({ context,
   return { members: [...page], nextPageToken, revision: feed.revision };
 };
 
-function describeMembers(control: NodeControl, membership: Membership): api.Member[] {
+export function describeMembers(control: NodeControl, membership: Membership): api.Member[] {
   return membership.list().map((member) => toMemberMessage(control, member));
 }
 
@@ -140,7 +140,7 @@ const watchMembers: NodeHandler<'watchMembers', ReaderContext> = async function*
   }
 };
 
-function toChange(control: NodeControl, { event, at }: Change): api.MemberChange {
+export function toChange(control: NodeControl, { event, at }: Pick<Change, 'event' | 'at'>): api.MemberChange {
   return {
     member: toMemberMessage(control, event.member),
     reason: stringToEnum(api.MemberChangeReason, event.reason),

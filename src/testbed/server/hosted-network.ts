@@ -31,6 +31,7 @@ import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
+import { EventLoops } from './event-loops.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
 import { LatestOrigins } from './latest-origins.js';
 import { LinkedNodeRoute } from './linked-node-route.js';
@@ -71,6 +72,7 @@ export class HostedNetwork {
   /** Time of the last call that named this network, from `performance.now()`. */
   lastCallAt = performance.now();
   readonly eventLog: NetworkEventLog;
+  readonly eventLoops: EventLoops = new EventLoops(this);
   readonly faults: TimedFaults;
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
@@ -159,6 +161,7 @@ export class HostedNetwork {
   private async closeAll(): Promise<void> {
     this.closeController.abort(new PeersterError('CLOSED', `network "${this.name}" is shutting down`));
     this.eventLog.stop();
+    this.eventLoops.close();
     this.lines.stop();
     this.faults.close();
     this.nodeRoutes.close();

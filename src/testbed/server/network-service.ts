@@ -106,6 +106,8 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
     runTimeline: (request, call) => change(request, (hosted) => runTimeline(hosted, request, call)),
     advance: (request, call) => withinBudget(find(request), (hosted) => advance(hosted, request, call)),
     runUntil: (request, call) => withinBudget(find(request), (hosted) => runUntil(hosted, request, call)),
+    pollEventLoop: (request, { signal }) =>
+      withinBudget(find(request), ({ eventLoops }) => eventLoops.poll(request, signal)),
     setSpeed: (request) => {
       find(request).engine.time.setSpeed(request.speed);
       return {};
