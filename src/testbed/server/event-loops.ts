@@ -43,7 +43,9 @@ export class EventLoops {
     const { engine, closing } = this.host;
     closing.throwIfAborted();
     if (request.deadline === undefined) throw invalidRequest('deadline is required');
-    const deadline = roundToMicroseconds(toMilliseconds(request.deadline, 'deadline'));
+    // At time 0, only a negative deadline is in the past.
+    const isNegative = request.deadline.seconds < 0n || request.deadline.nanos < 0;
+    const deadline = isNegative ? -1 : roundToMicroseconds(toMilliseconds(request.deadline, 'deadline'));
     const isKept = request.nodes.length > 0;
     if (!isKept) this.delete(request.loopId);
     const loopId = isKept ? request.loopId || randomUUID() : '';
