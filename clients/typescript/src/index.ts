@@ -23,6 +23,7 @@ export {
 export type { Connection, ConnectOptions, NodeTarget } from './connect.js';
 export type { Credentials } from './credentials.js';
 export { PeersterError } from './errors.js';
+export { type Application, EventLoop, type Handler, type Timer } from './event-loop.js';
 export * as faults from './faults.js';
 export type { Download, Search } from './files.js';
 export type { MemberUpdate, MemberWatchOptions } from './member-watch.js';

@@ -21,6 +21,7 @@ export interface NodeIdentity {
 
 /** Operations that control whether a node is running. The `Node` methods with the same names delegate to them. */
 export interface NodeLifecycle {
+  readonly isInNetwork?: boolean;
   kill(options: CallOptions): Promise<unknown>;
   /** Returns the node's gossip address after the restart. */
   restart(options: RestartOptions): Promise<string | undefined>;
@@ -49,6 +50,7 @@ function rejectOutsideNetwork(verb: string): Promise<never> {
 export function networkLifecycle(rpc: NetworkServiceClient, network: string, name: string): NodeLifecycle {
   const request = { network, nodes: { names: [name] } };
   return {
+    isInNetwork: true,
     kill: (options) => rpc.crashNodes(request, options),
     restart: async (options) => (await restartNodes(rpc, { ...request, crashFirst: true }, options))[0]?.gossipAddress,
     pause: (options) => rpc.pauseNodes(request, options),

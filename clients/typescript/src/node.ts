@@ -126,6 +126,11 @@ export class Node implements AsyncDisposable {
     return this.connection.node;
   }
 
+  /** @internal Whether the node is part of a network. */
+  get isInNetwork(): boolean {
+    return this.lifecycle.isInNetwork === true;
+  }
+
   /** Address of the gRPC API, as `host:port`. For a node of a network, this is the address of the network server. */
   get address(): string {
     return this.connection.address;
