@@ -175,7 +175,7 @@ func readFile(path, advice string) ([]byte, error) {
 }
 
 func invalidCredentials(cause error, format string, args ...any) error {
-	return &Error{Code: codes.InvalidArgument, Reason: "INVALID_CREDENTIALS", Message: fmt.Sprintf(format, args...), cause: cause}
+	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidCredentials, Message: fmt.Sprintf(format, args...), cause: cause}
 }
 
 // maxMessageBytes is the receive limit. Reports of large networks exceed gRPC's default of 4 MiB.

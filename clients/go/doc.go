@@ -27,5 +27,6 @@
 //
 // # Errors
 //
-// Failed calls return an [*Error]. Use [ReasonOf] to distinguish errors, for example "TIMED_OUT" from "UNKNOWN_NODE".
+// Failed calls return an [*Error]. Use [ReasonOf] to distinguish errors, for example [ReasonTimedOut] from
+// [ReasonUnknownNode].
 package peerster

@@ -84,6 +84,16 @@ const (
 	ReasonForgotten = pb.MemberChangeReason_MEMBER_CHANGE_REASON_FORGOTTEN
 )
 
+// Built-in dissemination strategies, for the Strategy field of a request. See docs/guides/custom-strategies.md.
+const (
+	// StrategyTree sends rumors along broadcast trees. It is the default.
+	StrategyTree = "tree"
+	// StrategyMongering is rumor mongering, as specified by the EPFL course.
+	StrategyMongering = "mongering"
+	// StrategySimple floods messages, which have no IDs, without acknowledgments.
+	StrategySimple = "simple"
+)
+
 // Outcomes of a run. See docs/concepts/outcomes.md.
 const (
 	// OutcomePass means that no check failed.
@@ -107,7 +117,7 @@ func ParseEngine(name string) (npb.NetworkEngine, error) {
 	engine, known := engines[name]
 	if !known && name != "" {
 		message := fmt.Sprintf("invalid engine %q: must be emulated, local, processes or attached", name)
-		return engine, &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST", Message: message}
+		return engine, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: message}
 	}
 	return engine, nil
 }

@@ -20,10 +20,8 @@ import (
 type Error struct {
 	// Code is the canonical gRPC status code.
 	Code codes.Code
-	// Reason identifies the error, for example TEXT_TOO_LONG or UNKNOWN_NODE. docs/reference/api.md lists the server's
-	// reasons.
-	// The client adds NOT_STARTED, INVALID_CREDENTIALS (unusable certificate or token) and UNTRUSTED_SERVER (failed TLS
-	// verification). Reason is empty if no server responded.
+	// Reason identifies the error. It is one of the error reason constants, for example [ReasonTextTooLong], unless the
+	// server is newer than this client. Reason is empty if no server responded.
 	Reason string
 	// Message describes the problem for a human reader.
 	Message string
@@ -52,14 +50,14 @@ func (e *Error) GRPCStatus() *status.Status {
 	return status.New(e.Code, e.Message)
 }
 
-// Is makes errors.Is match context.DeadlineExceeded or context.Canceled if the call's context ended the call. An error
-// from the server, such as TIMED_OUT, matches neither.
+// Is makes errors.Is match context.DeadlineExceeded or context.Canceled if the call's context ended the call.
+// CLIENT_CLOSED also matches context.Canceled. An error from the server, such as TIMED_OUT, matches neither.
 func (e *Error) Is(target error) bool {
 	switch target {
 	case context.DeadlineExceeded:
 		return e.Code == codes.DeadlineExceeded && e.Reason == ""
 	case context.Canceled:
-		return e.Code == codes.Canceled && e.Reason == ""
+		return e.Code == codes.Canceled && (e.Reason == "" || e.Reason == ReasonClientClosed)
 	}
 	return false
 }
@@ -77,7 +75,8 @@ func ReasonOf(err error) string {
 // delivering a message in time. It is false for invalid requests and connection failures.
 func (e *Error) IsNodeFailure() bool {
 	switch e.Reason {
-	case "TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_UNRESPONSIVE", "CORRUPT_FILE":
+	case ReasonTimedOut, ReasonProgramFailed, ReasonClosed, ReasonNoRoute,
+		ReasonNoSource, ReasonSourcesUnresponsive, ReasonCorruptFile:
 		return true
 	}
 	return false
@@ -86,8 +85,8 @@ func (e *Error) IsNodeFailure() bool {
 // IsTransient reports whether the error looks like a lost connection or a node that is down, so that a retry may
 // succeed. It is also true for a canceled call, so check your context before you retry.
 func (e *Error) IsTransient() bool {
-	if errors.Is(e.cause, grpc.ErrClientConnClosing) {
-		return false // The caller closed the connection.
+	if e.Reason == ReasonClientClosed {
+		return false
 	}
 	switch e.Code {
 	case codes.Unavailable, codes.Unknown, codes.Internal, codes.Canceled:
@@ -108,9 +107,12 @@ func toError(err error) *Error {
 	if e, ok := err.(*Error); ok {
 		return e // Already converted.
 	}
+	if errors.Is(err, grpc.ErrClientConnClosing) {
+		return &Error{Code: codes.Canceled, Reason: ReasonClientClosed, Message: "the client is closed", cause: err}
+	}
 	s := status.Convert(err)
 	if message := explainConnectionFailure(s); message != "" {
-		return &Error{Code: codes.Unauthenticated, Reason: "UNTRUSTED_SERVER", Message: message, cause: err}
+		return &Error{Code: codes.Unauthenticated, Reason: ReasonUntrustedServer, Message: message, cause: err}
 	}
 	e := &Error{Code: s.Code(), Message: s.Message(), cause: err}
 	for _, detail := range s.Details() {

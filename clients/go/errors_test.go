@@ -91,7 +91,7 @@ func TestCallAfterCloseReturnsError(t *testing.T) {
 	_, watch := node.Watch(testContext(t))
 	_, share := node.Share(testContext(t), "name", strings.NewReader("text"))
 	for call, err := range map[string]error{"Info": info, "Watch": watch, "Share": share} {
-		if e := (*peerster.Error)(nil); !errors.As(err, &e) {
+		if e := (*peerster.Error)(nil); !errors.As(err, &e) || e.Reason != peerster.ReasonClientClosed || e.IsTransient() {
 			t.Errorf("%s returns %#v", call, err)
 		}
 	}

@@ -45,7 +45,7 @@ type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 // submission, the outcome is [OutcomeInvalid].
 func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*RunResult, error) {
 	network, err := StartNetwork(ctx, request)
-	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == "PROGRAM_FAILED" {
+	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == ReasonProgramFailed {
 		outcome := OutcomeFail
 		if e.Metadata["unclear"] != "" {
 			outcome = OutcomeInvalid

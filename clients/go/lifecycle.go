@@ -121,7 +121,7 @@ func (n *Node) Output() string {
 }
 
 func unsupported(format string, args ...any) error {
-	return &Error{Code: codes.Unimplemented, Reason: "UNSUPPORTED", Message: fmt.Sprintf(format, args...)}
+	return &Error{Code: codes.Unimplemented, Reason: ReasonUnsupported, Message: fmt.Sprintf(format, args...)}
 }
 
 // nodeProcess is the process of a node from StartNode, across restarts.
@@ -143,7 +143,7 @@ func (p *nodeProcess) restart(ctx context.Context) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if p.isStopped {
-		return &Error{Code: codes.FailedPrecondition, Reason: "INVALID_STATE", Message: "cannot restart a closed node"}
+		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: "cannot restart a closed node"}
 	}
 	p.process.Kill()
 	p.process.Stop() // Releases the pipe to the old process.

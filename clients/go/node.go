@@ -107,7 +107,7 @@ func (n *Node) resolveGossipAddress(ctx context.Context) (string, error) {
 	if address != "" {
 		return address, nil
 	}
-	if n.network != nil && ReasonOf(err) == "CLOSED" {
+	if n.network != nil && ReasonOf(err) == ReasonClosed {
 		return name, nil // An emulated network accepts a node's name as its address.
 	}
 	return "", err
@@ -230,8 +230,8 @@ func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) 
 }
 
 // SendBatch publishes 1 to 1,000 rumors in one call, in order and with consecutive IDs. The node accepts either all of
-// them or none. The texts must fit in 4 MiB in total. To wait for the whole batch at another node, wait for the rumor
-// with the response's LastId.
+// them or none. The texts must fit in 4 MiB in total. To wait for the whole batch at another node, pass the
+// response's Origin, Epoch and LastId to [Node.AwaitMessage] in a [pb.SendMessageResponse].
 //
 // SendBatch fails with reason INVALID_REQUEST if the batch is empty or too long. It fails with reason INVALID_TEXT or
 // TEXT_TOO_LONG if a text is invalid, and Metadata["index"] is then the index of that text.
@@ -239,8 +239,14 @@ func (n *Node) SendBatch(ctx context.Context, texts []string) (*pb.BatchSendMess
 	return n.BatchSendMessages(ctx, &pb.BatchSendMessagesRequest{Texts: texts})
 }
 
-// BatchSendMessages is the general form of [Node.SendBatch]. RequestId and MinReplicas work as in [Node.SendMessage]
-// and apply to the batch as a whole, as does Topic. For binary payloads, set Data instead of Texts.
+// PublishBatch publishes binary rumors under topic, which may be empty, in one call. It has the guarantees and limits of
+// [Node.SendBatch], and fails like that method or like [Node.Publish].
+func (n *Node) PublishBatch(ctx context.Context, topic string, payloads [][]byte) (*pb.BatchSendMessagesResponse, error) {
+	return n.BatchSendMessages(ctx, &pb.BatchSendMessagesRequest{Topic: topic, Data: payloads})
+}
+
+// BatchSendMessages is the general form of [Node.SendBatch] and [Node.PublishBatch]. RequestId and MinReplicas work as
+// in [Node.SendMessage] and apply to the batch as a whole. To publish texts under a topic, set Texts and Topic.
 func (n *Node) BatchSendMessages(ctx context.Context, request *pb.BatchSendMessagesRequest) (*pb.BatchSendMessagesResponse, error) {
 	sent, err := n.RPC.BatchSendMessages(n.OutgoingContext(ctx), request)
 	return sent, wrap(err)
@@ -338,6 +344,9 @@ func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, timeout ti
 
 // AwaitMessage waits until the node has the rumor identified by sent, the result of [Node.Send] on any node. See
 // [Node.AwaitRumors] for the timeout and errors.
+//
+// Private and simple messages have no ID, so AwaitMessage fails for them with reason INVALID_REQUEST. Use [Node.Watch]
+// on the receiving node instead.
 func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, timeout time.Duration) error {
 	entry := &pb.VersionVectorEntry{Origin: sent.Origin, Epoch: sent.Epoch, LastId: sent.Id}
 	request := &pb.AwaitRumorsRequest{VersionVector: []*pb.VersionVectorEntry{entry}, Timeout: durationpb.New(timeout)}

@@ -3,6 +3,7 @@ package peerster_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,28 @@ func TestPublishSendsBytesUnderTopic(t *testing.T) {
 	}
 	if len(payloads) != 1 || payloads[0] != "\xff\x00" {
 		t.Fatalf("got %q, want only the binary payload", payloads)
+	}
+}
+
+func TestPublishBatchSendsBytesUnderTopic(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.SelfOrganizing(2, "n1"))
+	n1, n2 := network.Node("n1"), network.Node("n2")
+	if _, err := n1.PublishBatch(ctx, "raw", [][]byte{{1}, nil}); peerster.ReasonOf(err) != peerster.ReasonInvalidText {
+		t.Fatalf("got %v for an empty payload, want INVALID_TEXT", err)
+	}
+	must(n1.Send(ctx, "other"))(t)
+	sent := must(n1.PublishBatch(ctx, "raw", [][]byte{{0xff, 0}, {1}}))(t)
+	last := &pb.SendMessageResponse{Origin: sent.Origin, Epoch: sent.Epoch, Id: sent.LastId}
+	if err := n2.AwaitMessage(ctx, last, time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	var payloads []string
+	for message, err := range n2.Messages(ctx, &pb.MessageFilter{Topic: "raw"}) {
+		payloads = append(payloads, string(must(message, err)(t).GetData()))
+	}
+	if want := []string{"\xff\x00", "\x01"}; !slices.Equal(payloads, want) {
+		t.Fatalf("got %q, want %q", payloads, want)
 	}
 }
 

@@ -101,7 +101,7 @@ func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags .
 }
 
 func notStarted(err error) error {
-	return &Error{Code: codes.Unavailable, Reason: "NOT_STARTED", Message: err.Error(), cause: err}
+	return &Error{Code: codes.Unavailable, Reason: ReasonNotStarted, Message: err.Error(), cause: err}
 }
 
 // Topology returns a request for a network with the named topology, for example "line", "ring" or "regular:4". The

@@ -1,23 +1,21 @@
 // Implements the `version` and `postversion` hooks for `npm version`. npm updates only its own package, so these hooks
 // handle the Python and Go packages.
 //
-//   node scripts/release/new-version.mjs files   sets the Python package's version and dates the changelog entry
+//   node scripts/release/new-version.mjs files   sets the Python and Go versions and dates the changelog entry
 //   node scripts/release/new-version.mjs tags    tags the Go modules at the commit that npm tagged
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { GO_MODULES } from './packages/go.mjs';
 
 const UNRELEASED = '## [Unreleased]\n';
-/**
- * pyproject.toml has its own copy of the version number, because the Python package must build without package.json.
- */
-const PYTHON_PROJECT = 'clients/python/pyproject.toml';
+/** The Python and Go packages have their own copies of the version, because they must build without package.json. */
+const VERSION_FILES = ['clients/python/src/peerster/__init__.py', 'clients/go/version.go'];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });
 
 switch (process.argv[2]) {
   case 'files':
-    updatePythonVersion();
+    for (const path of VERSION_FILES) updateVersion(path);
     updateChangelog();
     break;
   case 'tags':
@@ -29,10 +27,10 @@ switch (process.argv[2]) {
     process.exitCode = 2;
 }
 
-function updatePythonVersion() {
-  const text = readFileSync(PYTHON_PROJECT, 'utf8');
-  writeFileSync(PYTHON_PROJECT, text.replace(/^version = "[^"]+"/m, `version = "${version}"`));
-  git('add', PYTHON_PROJECT);
+function updateVersion(path) {
+  const text = readFileSync(path, 'utf8');
+  writeFileSync(path, text.replace(/^(__version__|const Version) = "[^"]+"/m, `$1 = "${version}"`));
+  git('add', path);
 }
 
 function updateChangelog() {

@@ -7,7 +7,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { directoryForEachTest } from '../support/test-directory.js';
 
-const PYTHON_PROJECT = 'clients/python/pyproject.toml';
+const PYTHON_VERSION_FILE = 'clients/python/src/peerster/__init__.py';
+const GO_VERSION_FILE = 'clients/go/version.go';
 const CHANGELOG = '# Changelog\n\n## [Unreleased]\n\n### Added\n\n- A thing.\n';
 
 let directory: string;
@@ -17,7 +18,7 @@ const git = (...argv: string[]) => run('git', ...argv);
 
 directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
-  for (const path of ['package.json', 'scripts', PYTHON_PROJECT])
+  for (const path of ['package.json', 'scripts', PYTHON_VERSION_FILE, GO_VERSION_FILE])
     cpSync(join(ROOT, path), join(directory, path), { recursive: true });
   writeFileSync(join(directory, 'CHANGELOG.md'), CHANGELOG);
   git('init', '--quiet');
@@ -27,12 +28,13 @@ beforeEach(() => {
   git('commit', '--quiet', '--message', 'Begin');
 });
 
-test('npm version updates the changelog and the Python version, tags each Go module and rejects an empty release', () => {
+test('npm version updates the changelog and the client versions, tags each Go module and rejects an empty release', () => {
   run('npm', 'version', '7.8.9');
   expect(readFileSync(join(directory, 'CHANGELOG.md'), 'utf8')).toMatch(
     /^# Changelog\n\n## \[Unreleased\]\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
   );
-  expect(readFileSync(join(directory, PYTHON_PROJECT), 'utf8')).toContain('\nversion = "7.8.9"');
+  expect(readFileSync(join(directory, PYTHON_VERSION_FILE), 'utf8')).toContain('\n__version__ = "7.8.9"');
+  expect(readFileSync(join(directory, GO_VERSION_FILE), 'utf8')).toContain('\nconst Version = "7.8.9"');
   expect(git('tag', '--points-at', 'HEAD').split('\n')).toEqual([
     'clients/go/gossipnode/v7.8.9',
     'clients/go/v7.8.9',

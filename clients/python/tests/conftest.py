@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -49,7 +49,7 @@ def server() -> Iterator[str]:
 def create_network(server: str) -> StartNetwork:
     """A function that creates a network on the shared server. It takes the network options of ``Network.start``."""
 
-    def create(topology: str | None = "line", **options: Any) -> Network:
+    def create(topology: str | Sequence[tuple[str, str]] | None = "line", **options: Any) -> Network:
         return Network.create(server, build_create_request(topology=topology, **options))
 
     return create

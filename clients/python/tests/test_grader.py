@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from peerster import EngineName
+
 ROOT = Path(__file__).parents[3]
 GRADER = ROOT / "examples/grader.py"
 GO_NODE = ROOT / "test/fixtures/go-node"
@@ -24,7 +26,7 @@ def run_grader(*options: str, **env: str) -> tuple[int, list[str]]:
     return run.returncode, (run.stdout + run.stderr).splitlines()
 
 
-def test_builtin_node_passes(engine: str) -> None:
+def test_builtin_node_passes(engine: EngineName) -> None:
     assert run_grader("--engine", engine) == (0, ["PASS"])
 
 

@@ -57,9 +57,9 @@ def test_stdio_node_is_graded_in_virtual_time() -> None:
 
 def test_invalid_interface_is_rejected() -> None:
     with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
-        Network.start(external=ExternalProgram(), interface="pipes")
+        Network.start(external=ExternalProgram(), interface="pipes")  # type: ignore[arg-type]
     with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
-        ExternalProgram(interface="pipes")
+        ExternalProgram(interface="pipes")  # type: ignore[arg-type]
     with pytest.raises(ValueError, match="external"):
         Network.start(interface="stdio")
 

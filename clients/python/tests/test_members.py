@@ -11,6 +11,7 @@ import pytest
 
 from peerster import MemberChange, MemberChangeReason, MemberSnapshot, MemberState, Network, Node, PeersterError
 from peerster._creation import build_create_request
+from peerster.testing import StartNetwork
 
 
 @pytest.fixture
@@ -71,3 +72,10 @@ def test_start_passes_the_cluster_options_to_the_node(tmp_path: Path) -> None:
             assert bob.info().encrypted
     with pytest.raises(PeersterError, match="-membership=false"):
         Node.start(join="127.0.0.1:1", membership=False)
+
+
+def test_awaiting_a_private_message_fails_with_advice(create_network: StartNetwork) -> None:
+    with create_network(None, nodes=2, join="n1") as network:
+        network.await_converged()
+        with pytest.raises(PeersterError, match="INVALID_REQUEST.*watch the destination"):
+            network["n2"].await_message(network["n1"].send("hello", destination="n2"))

@@ -17,8 +17,8 @@ from peerster.v1 import node_pb2 as pb
 
 def test_start_accepts_nodes_and_addresses_as_peers(alice: Node, peerster_node: StartNode) -> None:
     address = alice.gossip_address
-    for peers, addresses in ((alice, [address]), ([alice, "127.0.0.1:9"], [address, "127.0.0.1:9"])):
-        assert [each.address for each in peerster_node(peers=peers).peers()] == addresses
+    assert [each.address for each in peerster_node(peers=alice).peers()] == [address]
+    assert [each.address for each in peerster_node(peers=[alice, "127.0.0.1:9"]).peers()] == [address, "127.0.0.1:9"]
 
 
 def test_send_batch_publishes_all_messages_or_none(peerster_node: StartNode) -> None:

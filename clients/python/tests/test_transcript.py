@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from peerster import MessageKind, Network, Node, NodeState, ObstacleKind, PeersterError, SearchEndReason
+from peerster import EngineName, MessageKind, Network, Node, NodeState, ObstacleKind, PeersterError, SearchEndReason
 from peerster.testing import StartNetwork
 
 from .proxy import Proxy
@@ -14,7 +14,7 @@ METAHASH = "1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a370899e"
 SETTINGS = {"antiEntropy": 1_000, "searchTimeout": 300}
 
 
-def test_transcript(peerster_network: StartNetwork, engine: str) -> None:
+def test_transcript(peerster_network: StartNetwork, engine: EngineName) -> None:
     network = peerster_network("line", nodes=5, engine=engine, seed=7, settings=SETTINGS, max_output_lines=2_000)
     step_1_create(network)
     step_2_add_a_peer(network)

@@ -2,8 +2,66 @@
 
 import { type CallOptions, ClientError, type ClientMiddleware, type Metadata, Status } from 'nice-grpc-common';
 
+/**
+ * The values of {@link PeersterError.reason}: the server's reasons (docs/reference/api.md), the client's own reasons,
+ * or an empty string if no server responded. A newer server can send a reason that is not listed here.
+ */
+export type ErrorReason =
+  // Reasons from a node or a network server.
+  | 'BACKLOG_FULL'
+  | 'CLOSED'
+  | 'CORRUPT_FILE'
+  | 'DISK_FAILED'
+  | 'DOWNLOAD_CANCELED'
+  | 'FILE_CHANGED'
+  | 'HANDOVER_FAILED'
+  | 'IDS_EXHAUSTED'
+  | 'INVALID_ADDRESS'
+  | 'INVALID_FILE'
+  | 'INVALID_NAME'
+  | 'INVALID_REQUEST'
+  | 'INVALID_SETTING'
+  | 'INVALID_STATE'
+  | 'INVALID_TEXT'
+  | 'MEMORY_BUDGET_EXCEEDED'
+  | 'MISSING_SCOPE'
+  | 'NAME_IN_USE'
+  | 'NO_ROUTE'
+  | 'NO_SOURCE'
+  | 'OFFSET_OUT_OF_RANGE'
+  | 'PROGRAM_FAILED'
+  | 'REPLICAS_UNAVAILABLE'
+  | 'REQUEST_ID_REUSED'
+  | 'REQUEST_TOO_LARGE'
+  | 'RESUME_TOKEN_EXPIRED'
+  | 'SOURCES_UNRESPONSIVE'
+  | 'TEXT_TOO_LONG'
+  | 'TIMED_OUT'
+  | 'TOO_FEW_PEERS'
+  | 'TOO_MANY_CONNECTIONS'
+  | 'TOO_MANY_FILES'
+  | 'TOO_MANY_PEERS'
+  | 'TOO_MANY_SEARCHES'
+  | 'TOO_MANY_STREAMS'
+  | 'UNAUTHENTICATED'
+  | 'UNKNOWN_FAULT'
+  | 'UNKNOWN_FILE'
+  | 'UNKNOWN_NETWORK'
+  | 'UNKNOWN_NODE'
+  | 'UNKNOWN_SEARCH'
+  | 'UNREADABLE_FILE'
+  | 'UNSUPPORTED'
+  | 'WRITE_FAILED'
+  // Reasons from this client.
+  | 'CLIENT_CLOSED'
+  | 'HANDLER_FAILED'
+  | 'INVALID_CREDENTIALS'
+  | 'NOT_STARTED'
+  | 'UNTRUSTED_SERVER'
+  | '';
+
 /** Reasons that indicate a misbehaving node, as opposed to an invalid call or an unreachable server. */
-const NODE_FAILURE_REASONS = new Set([
+const NODE_FAILURE_REASONS = new Set<ErrorReason>([
   'TIMED_OUT',
   'PROGRAM_FAILED',
   'CLOSED',
@@ -44,9 +102,10 @@ export class PeersterError extends Error {
     readonly code: Status,
     /**
      * Machine-readable cause, for example `TEXT_TOO_LONG`. docs/reference/api.md lists the server's reasons. The client
-     * adds `CLIENT_CLOSED`, `INVALID_CREDENTIALS`, `UNTRUSTED_SERVER` and `START_FAILED`. Empty if no server responded.
+     * adds `CLIENT_CLOSED`, `INVALID_CREDENTIALS`, `UNTRUSTED_SERVER`, `NOT_STARTED` and `HANDLER_FAILED` (a handler in
+     * an event loop failed). Empty if no server responded.
      */
-    readonly reason: string,
+    readonly reason: ErrorReason,
     message: string,
     /** Details that depend on the reason, for example `missing` for `TIMED_OUT`. */
     readonly metadata: Readonly<Record<string, string>> = {},
@@ -158,7 +217,7 @@ export async function fromGrpcError(error: ClientError, trailer: Metadata | unde
     const details = richError instanceof RichClientError ? richError.extra : [];
     for (const detail of details)
       if (detail.$type === 'google.rpc.ErrorInfo' && detail.domain === 'peerster')
-        return new PeersterError(error.code, detail.reason, error.details, detail.metadata);
+        return new PeersterError(error.code, detail.reason as ErrorReason, error.details, detail.metadata);
   }
   return new PeersterError(error.code, '', error.details);
 }

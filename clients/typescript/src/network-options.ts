@@ -12,6 +12,12 @@ import { PeersterError } from './errors.js';
 /** Name of an engine. `emulated` runs in virtual time; the other engines use real sockets. */
 export type EngineName = 'emulated' | 'local' | 'processes' | 'attached';
 
+/**
+ * A built-in dissemination strategy, or the path of a custom strategy (docs/guides/custom-strategies.md). A path
+ * contains a dot or a slash. Write a computed path as a template, for example `${directory}/flood.ts`.
+ */
+export type StrategyNameOrPath = 'tree' | 'mongering' | 'simple' | `${string}${'.' | '/' | '\\'}${string}`;
+
 const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
   emulated: NetworkEngine.NETWORK_ENGINE_EMULATED,
   local: NetworkEngine.NETWORK_ENGINE_LOCAL,
@@ -27,7 +33,8 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
  * const options: NetworkOptions = { topology: 'ring', nodes: 5, engine: 'local', seed: 7 };
  * ```
  */
-export interface NetworkOptions extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed'> {
+export interface NetworkOptions
+  extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed' | 'strategy'> {
   /**
    * Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a
    * number. Omit it if `join` is set, as in `{ nodes: 12, join: ['n1'] }`: the nodes then choose their own neighbors.
@@ -40,6 +47,11 @@ export interface NetworkOptions extends Omit<DeepPartial<CreateNetworkRequest>, 
   readonly nodes?: number | readonly DeepPartial<NewNode>[] | undefined;
   /** Engine that runs the nodes. Default: `emulated`, unless the network file or `program` requires another engine. */
   readonly engine?: EngineName | NetworkEngine | undefined;
+  /**
+   * Dissemination strategy. A custom strategy requires a server that was started with `--allow-strategies`. Default:
+   * the network file's strategy, `mongering` if there are external nodes, and `tree` otherwise.
+   */
+  readonly strategy?: StrategyNameOrPath | undefined;
   /** Seed for all randomness, at most 2^53 - 1. The same seed reproduces an emulated run. Default: a random seed. */
   readonly seed?: number | bigint | undefined;
 }
@@ -50,10 +62,11 @@ export interface NetworkOptions extends Omit<DeepPartial<CreateNetworkRequest>, 
  * @throws {PeersterError} `INVALID_REQUEST` if the options contradict each other or the engine is unknown.
  */
 export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetworkRequest> {
-  const { topology, nodes = [], engine, seed, ...rest } = options;
+  const { topology, nodes = [], engine, seed, strategy, ...rest } = options;
   const request: DeepPartial<CreateNetworkRequest> = { ...rest };
   if (typeof nodes !== 'number') request.nodes = [...nodes];
   if (engine !== undefined) request.engine = toEngine(engine);
+  if (strategy !== undefined) request.strategy = strategy;
   if (seed !== undefined) request.seed = BigInt(seed);
   if (topology === undefined && typeof nodes !== 'number') return request;
   if (request.shape !== undefined)

@@ -219,8 +219,8 @@ export class Node implements AsyncDisposable {
    *   payload is invalid, `metadata.index` is its index.
    * @example
    * ```ts
-   * const { origin, lastId } = await alice.sendBatch(['one', 'two', 'three']);
-   * await bob.awaitMessage({ origin, id: lastId });
+   * const { origin, epoch, lastId } = await alice.sendBatch(['one', 'two', 'three']);
+   * await bob.awaitMessage({ origin, epoch, id: lastId });
    * ```
    */
   sendBatch(
@@ -434,7 +434,7 @@ export class Node implements AsyncDisposable {
    * Waits until the node has every rumor that a version vector covers.
    *
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
-   * @returns The node's version vector.
+   * @returns The node's version vector entries for the requested origins.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms). `metadata.missing` lists the missing IDs.
    */
   async awaitRumors(
@@ -446,10 +446,12 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Waits until the node has a rumor. Returns immediately for private and simple messages, which have no ID.
+   * Waits until the node has a rumor. Private and simple messages have no ID and cannot be awaited. Use
+   * {@link Node.watch} on the receiving node instead.
    *
    * @param message - The result of {@link Node.send} on any node.
-   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms).
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms), or `INVALID_REQUEST` for a private or
+   *   simple message.
    */
   async awaitMessage(
     { origin, epoch, id }: Pick<SendMessageResponse, 'origin' | 'epoch' | 'id'>,

@@ -17,6 +17,7 @@ from peerster._creation import ExternalProgram, ProgramLimits
 from peerster.enums import (
     DeliveryStatus,
     Engine,
+    EngineName,
     EventKind,
     FaultKind,
     GapReason,
@@ -31,10 +32,12 @@ from peerster.enums import (
     PeerDialect,
     PeerReachability,
     ProgramInterface,
+    ProgramInterfaceName,
     SearchEndReason,
+    StrategyName,
     SyncMode,
 )
-from peerster.errors import PeersterError
+from peerster.errors import ErrorReason, PeersterError
 from peerster.models import (
     Member,
     MemberChange,
@@ -57,10 +60,14 @@ from peerster.sync.search import Search
 from peerster.sync.sweep import sweep
 from peerster.sync.watch import MemberWatch, Watch
 
+__version__ = "0.1.0"  # `npm version` copies this value from package.json, and pyproject.toml reads it from here.
+
 __all__ = [
     "DeliveryStatus",
     "Download",
     "Engine",
+    "EngineName",
+    "ErrorReason",
     "EventKind",
     "EventStream",
     "ExternalProgram",
@@ -89,12 +96,14 @@ __all__ = [
     "PeerReachability",
     "PeersterError",
     "ProgramInterface",
+    "ProgramInterfaceName",
     "ProgramLimits",
     "RunResult",
     "Search",
     "SearchEndReason",
     "SentBatch",
     "SentMessage",
+    "StrategyName",
     "SyncMode",
     "Watch",
     "faults",

@@ -10,7 +10,7 @@ from typing import TypedDict
 
 from peerster import _requests as to
 from peerster._requests import Seconds
-from peerster.enums import Engine, ProgramInterface
+from peerster.enums import Engine, EngineName, ProgramInterface, ProgramInterfaceName, StrategyName
 from peerster.v1alpha import network_pb2 as pb
 
 
@@ -73,7 +73,7 @@ class ExternalProgram:
     in_place: bool = False
     ready_pattern: str = ""
     limits: ProgramLimits | None = None
-    interface: ProgramInterface | str | None = None
+    interface: ProgramInterface | ProgramInterfaceName | None = None
     sandboxed: bool = False
     delivery_pattern: str = ""
 
@@ -85,17 +85,16 @@ ExternalProgramOrDirectory = ExternalProgram | str | os.PathLike[str]
 """An external program, or the path of a directory whose build and start commands are detected automatically."""
 
 
-class NetworkOptions(TypedDict, total=False):
-    """The keyword arguments of ``Network.start``."""
+class NetworkKeywords(TypedDict, total=False):
+    """The keyword-only arguments of ``Network.start``."""
 
-    topology: str | Sequence[tuple[str, str]]
     nodes: int
     file: str | Path | None
     files: Sequence[str]
-    engine: Engine | str | None
+    engine: Engine | EngineName | None
     seed: int | None
     settings: Mapping[str, float] | None
-    strategy: str | None
+    strategy: StrategyName | None
     cluster: str | None
     join: str | Sequence[str]
     membership: bool
@@ -105,12 +104,18 @@ class NetworkOptions(TypedDict, total=False):
     loss: float
     max_output_lines: int
     external: ExternalProgramOrDirectory | None
-    interface: ProgramInterface | str | None
+    interface: ProgramInterface | ProgramInterfaceName | None
     storage: bool
     attach: str | os.PathLike[str] | None
     tls: str | os.PathLike[str] | None
     directory: str | Path | None
     program_path: str | None
+
+
+class NetworkOptions(NetworkKeywords, total=False):
+    """All arguments of ``Network.start``."""
+
+    topology: str | Sequence[tuple[str, str]] | None
 
 
 def build_create_request(
@@ -119,10 +124,10 @@ def build_create_request(
     nodes: int = 5,
     file: str | Path | None = None,
     files: Sequence[str] = (),
-    engine: Engine | str | None = None,
+    engine: Engine | EngineName | None = None,
     seed: int | None = None,
     settings: Mapping[str, float] | None = None,
-    strategy: str | None = None,
+    strategy: StrategyName | os.PathLike[str] | None = None,
     cluster: str | None = None,
     join: str | Sequence[str] = (),
     membership: bool = False,
@@ -132,7 +137,7 @@ def build_create_request(
     loss: float = 0.0,
     max_output_lines: int = 0,
     external: ExternalProgramOrDirectory | None = None,
-    interface: ProgramInterface | str | None = None,
+    interface: ProgramInterface | ProgramInterfaceName | None = None,
     storage: bool = False,
 ) -> pb.CreateNetworkRequest:
     """Raises ValueError if the engine or the interface is unknown, and OSError if a file cannot be read."""
@@ -141,7 +146,7 @@ def build_create_request(
         seed=seed,
         max_output_lines=max_output_lines,
         program=_program_message(external, interface),
-        strategy=strategy or "",
+        strategy=os.fspath(strategy or ""),
         cluster=cluster or "",
         join=[join] if isinstance(join, str) else join,
         membership=membership,

@@ -7,6 +7,16 @@ represents a field that is unset or a value that this version of the client does
 from __future__ import annotations
 
 from enum import Enum
+from typing import Literal
+
+EngineName = Literal["emulated", "local", "processes", "attached"]
+"""The string form of an ``Engine``."""
+
+ProgramInterfaceName = Literal["sockets", "stdio", "maelstrom"]
+"""The string form of a ``ProgramInterface``."""
+
+StrategyName = Literal["tree", "mongering", "simple"]
+"""The name of a built-in dissemination strategy."""
 
 
 class _StrEnum(str, Enum):

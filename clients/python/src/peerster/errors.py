@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Final, Literal, cast
 
 import grpc
 import grpc.aio
@@ -14,9 +14,69 @@ from google.rpc import error_details_pb2, status_pb2
 if TYPE_CHECKING:
     from peerster._deadline import Deadline
 
+ErrorReason = Literal[
+    # Reasons from a node or a network server.
+    "BACKLOG_FULL",
+    "CLOSED",
+    "CORRUPT_FILE",
+    "DISK_FAILED",
+    "DOWNLOAD_CANCELED",
+    "FILE_CHANGED",
+    "HANDOVER_FAILED",
+    "IDS_EXHAUSTED",
+    "INVALID_ADDRESS",
+    "INVALID_FILE",
+    "INVALID_NAME",
+    "INVALID_REQUEST",
+    "INVALID_SETTING",
+    "INVALID_STATE",
+    "INVALID_TEXT",
+    "MEMORY_BUDGET_EXCEEDED",
+    "MISSING_SCOPE",
+    "NAME_IN_USE",
+    "NO_ROUTE",
+    "NO_SOURCE",
+    "OFFSET_OUT_OF_RANGE",
+    "PROGRAM_FAILED",
+    "REPLICAS_UNAVAILABLE",
+    "REQUEST_ID_REUSED",
+    "REQUEST_TOO_LARGE",
+    "RESUME_TOKEN_EXPIRED",
+    "SOURCES_UNRESPONSIVE",
+    "TEXT_TOO_LONG",
+    "TIMED_OUT",
+    "TOO_FEW_PEERS",
+    "TOO_MANY_CONNECTIONS",
+    "TOO_MANY_FILES",
+    "TOO_MANY_PEERS",
+    "TOO_MANY_SEARCHES",
+    "TOO_MANY_STREAMS",
+    "UNAUTHENTICATED",
+    "UNKNOWN_FAULT",
+    "UNKNOWN_FILE",
+    "UNKNOWN_NETWORK",
+    "UNKNOWN_NODE",
+    "UNKNOWN_SEARCH",
+    "UNREADABLE_FILE",
+    "UNSUPPORTED",
+    "WRITE_FAILED",
+    # Reasons from this client.
+    "CLIENT_CLOSED",
+    "HANDLER_FAILED",
+    "INVALID_CREDENTIALS",
+    "NOT_STARTED",
+    "SWEEP_FAILED",
+    "UNTRUSTED_SERVER",
+    "",
+]
+"""The values of ``PeersterError.reason``. A newer server can send a reason that is not listed here.
+
+``mypy --strict`` rejects a comparison with any other string, such as ``error.reason == "TIMEOUT"``.
+"""
+
 _STATUS_DETAILS_KEY = "grpc-status-details-bin"
 _DOMAIN = "peerster"
-_CLIENT_CLOSED = "CLIENT_CLOSED"
+_CLIENT_CLOSED: Final = "CLIENT_CLOSED"
 _CLOSED_MESSAGE = "the client is closed"
 _CHANNEL_CLOSED = "Channel closed!"
 """Status message that gRPC reports for a pending call when its synchronous channel is closed."""
@@ -28,8 +88,8 @@ class PeersterError(Exception):
     Attributes:
         code: The canonical gRPC status code.
         reason: Machine-readable cause, for example ``"TEXT_TOO_LONG"`` or ``"UNKNOWN_NODE"`` (docs/reference/api.md). The client
-            adds NOT_STARTED, CLIENT_CLOSED, INVALID_CREDENTIALS, UNTRUSTED_SERVER and SWEEP_FAILED. Empty if the server
-            did not respond.
+            adds NOT_STARTED, CLIENT_CLOSED, INVALID_CREDENTIALS, UNTRUSTED_SERVER, SWEEP_FAILED and HANDLER_FAILED
+            (a handler in an event loop failed). Empty if the server did not respond.
         message: Human-readable description.
         metadata: Details from the server's ``google.rpc.ErrorInfo``, for example ``missing`` for TIMED_OUT.
 
@@ -42,12 +102,12 @@ class PeersterError(Exception):
     """
 
     def __init__(
-        self, code: grpc.StatusCode, message: str, reason: str = "", metadata: Mapping[str, str] | None = None
+        self, code: grpc.StatusCode, message: str, reason: ErrorReason = "", metadata: Mapping[str, str] | None = None
     ) -> None:
         super().__init__(f"{reason or code.name}: {message}")
         self.code = code
         self.message = message
-        self.reason = reason
+        self.reason: ErrorReason = reason
         self.metadata = dict(metadata or {})
 
     def __repr__(self) -> str:
@@ -130,9 +190,8 @@ def _from_rpc(error: grpc.RpcError, timeout_message: str) -> PeersterError:
         return PeersterError(grpc.StatusCode.UNAUTHENTICATED, untrusted, "UNTRUSTED_SERVER")
     info = _error_info(error)
     is_client_timeout = error.code() == grpc.StatusCode.DEADLINE_EXCEEDED and info.reason == ""
-    return PeersterError(
-        error.code(), (is_client_timeout and timeout_message) or error.details() or "", info.reason, dict(info.metadata)
-    )
+    message = (is_client_timeout and timeout_message) or error.details() or ""
+    return PeersterError(error.code(), message, cast(ErrorReason, info.reason), dict(info.metadata))
 
 
 def _error_info(error: grpc.Call | grpc.aio.AioRpcError) -> error_details_pb2.ErrorInfo:

@@ -1,4 +1,4 @@
-"""Type aliases for the pytest fixtures, and diagnostics for failed tests.
+"""Types of the pytest fixtures, and diagnostics for failed tests.
 
 Example:
     def test_ring(peerster_network: StartNetwork) -> None:
@@ -7,22 +7,75 @@ Example:
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Awaitable, Callable
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol, TypedDict
 
 from peerster import aio
+from peerster._creation import NetworkKeywords
+from peerster._credentials import Directory
+from peerster.enums import StrategyName
 from peerster.errors import PeersterError
 from peerster.sync.network import Network
 from peerster.sync.node import Node
 
-StartNode = Callable[..., Node]
-"""Type of the ``peerster_node`` fixture."""
-StartNetwork = Callable[..., Network]
-"""Type of the ``peerster_network`` fixture."""
-StartAioNode = Callable[..., Awaitable[aio.Node]]
-"""Type of the ``peerster_aio_node`` fixture."""
-StartAioNetwork = Callable[..., Awaitable[aio.Network]]
-"""Type of the ``peerster_aio_network`` fixture."""
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+
+class _CommonNodeKeywords(TypedDict, total=False):
+    """The keyword-only arguments of ``Node.start`` that have the same type with and without asyncio."""
+
+    strategy: StrategyName | os.PathLike[str] | None
+    cluster: str | None
+    cluster_key: str | Path | None
+    membership: bool | None
+    tags: Mapping[str, str] | None
+    data: str | Path | None
+    tls: Directory | None
+    flags: Sequence[str]
+    program_path: str | None
+
+
+class _NodeKeywords(_CommonNodeKeywords, total=False):
+    peers: str | Node | Sequence[str | Node]
+    join: str | Node | Sequence[str | Node]
+
+
+class _AioNodeKeywords(_CommonNodeKeywords, total=False):
+    peers: str | aio.Node | Sequence[str | aio.Node]
+    join: str | aio.Node | Sequence[str | aio.Node]
+
+
+class StartNode(Protocol):
+    """Type of the ``peerster_node`` fixture, which takes the arguments of ``Node.start``."""
+
+    def __call__(self, name: str | None = None, **options: Unpack[_NodeKeywords]) -> Node: ...
+
+
+class StartNetwork(Protocol):
+    """Type of the ``peerster_network`` fixture, which takes the arguments of ``Network.start``."""
+
+    def __call__(
+        self, topology: str | Sequence[tuple[str, str]] | None = None, **options: Unpack[NetworkKeywords]
+    ) -> Network: ...
+
+
+class StartAioNode(Protocol):
+    """Type of the ``peerster_aio_node`` fixture, which takes the arguments of ``aio.Node.start``."""
+
+    async def __call__(self, name: str | None = None, **options: Unpack[_AioNodeKeywords]) -> aio.Node: ...
+
+
+class StartAioNetwork(Protocol):
+    """Type of the ``peerster_aio_network`` fixture, which takes the arguments of ``aio.Network.start``."""
+
+    async def __call__(
+        self, topology: str | Sequence[tuple[str, str]] | None = None, **options: Unpack[NetworkKeywords]
+    ) -> aio.Network: ...
+
 
 MAX_REPORT_LINES = 30
 """Maximum number of output lines per node in a failure report."""

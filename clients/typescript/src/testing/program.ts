@@ -80,7 +80,7 @@ export class Program implements AsyncDisposable {
   /**
    * Waits until the program is ready, and returns its ready line.
    *
-   * @throws {PeersterError} `START_FAILED` if the program exits or is not ready within 20 seconds. The message includes
+   * @throws {PeersterError} `NOT_STARTED` if the program exits or is not ready within 20 seconds. The message includes
    *   the program's output.
    */
   async ready(): Promise<ReadyLine> {
@@ -91,7 +91,7 @@ export class Program implements AsyncDisposable {
     }
     await this.kill();
     const message = `peerster failed to start; output:\n${this.output.join('\n')}`;
-    throw new PeersterError(Status.FAILED_PRECONDITION, 'START_FAILED', message);
+    throw new PeersterError(Status.UNAVAILABLE, 'NOT_STARTED', message);
   }
 
   /**
@@ -118,7 +118,7 @@ export class Program implements AsyncDisposable {
    * Kills the process if it is running, starts the program again in the same directory, and waits until it is ready.
    *
    * @param argv - Command-line arguments of the new process.
-   * @throws {PeersterError} `START_FAILED`, or `CLIENT_CLOSED` if the program has been stopped.
+   * @throws {PeersterError} `NOT_STARTED`, or `CLIENT_CLOSED` if the program has been stopped.
    */
   async restart(argv: readonly string[]): Promise<ReadyLine> {
     await this.kill();

@@ -9,7 +9,7 @@ import { asTransientError, unsupportedError } from '../errors.js';
 import { connectLazily } from '../lazy-connection.js';
 import { type NodeLifecycle, UNMANAGED_LIFECYCLE } from '../lifecycle.js';
 import { Network } from '../network.js';
-import type { NetworkOptions } from '../network-options.js';
+import type { NetworkOptions, StrategyNameOrPath } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
 import type { CallOptions } from '../options.js';
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
@@ -29,7 +29,7 @@ export interface StartNodeOptions {
    * (docs/guides/custom-strategies.md).
    * Default: `tree`.
    */
-  readonly strategy?: string;
+  readonly strategy?: StrategyNameOrPath;
   /**
    * Name of the cluster to join (docs/concepts/clusters.md). Default: `default` with `join` or `clusterKey`. Otherwise,
    * the node belongs to no cluster and is compatible with the EPFL course.
@@ -65,7 +65,7 @@ export type Started<Client> = Client & { readonly program: Program };
 /**
  * Starts `peerster node` on free ports and waits until the node is ready.
  *
- * @throws {PeersterError} `START_FAILED` if the node does not start. The message includes the node's output.
+ * @throws {PeersterError} `NOT_STARTED` if the node does not start. The message includes the node's output.
  * @example
  * ```ts
  * await using alice = await startNode({ name: 'alice' });
@@ -155,7 +155,7 @@ async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): P
  * Starts a network server and creates one network on it. The network retains the output lines that `describeFailure`
  * shows. If `network.program` is set, the server builds and runs that program on this machine.
  *
- * @throws {PeersterError} `START_FAILED` if the server does not start, or the errors of `Network.create`.
+ * @throws {PeersterError} `NOT_STARTED` if the server does not start, or the errors of `Network.create`.
  * @example
  * ```ts
  * await using network = await startNetwork({ topology: 'ring', nodes: 5 });
