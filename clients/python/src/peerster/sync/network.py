@@ -31,7 +31,17 @@ from peerster.sync._start import start_program
 from peerster.sync.events import EventStream
 from peerster.sync.node import Node
 from peerster.sync.watch import Watch
-from peerster.enums import Engine, EventKind, MessageKind, NetworkEventKind, NodeState, ProgramInterface
+from peerster.enums import (
+    Engine,
+    EngineName,
+    EventKind,
+    MessageKind,
+    NetworkEventKind,
+    NodeState,
+    ProgramInterface,
+    ProgramInterfaceName,
+    StrategyName,
+)
 from peerster.errors import PeersterError
 from peerster.faults import partition
 from peerster.v1alpha import network_pb2 as pb
@@ -120,10 +130,10 @@ class Network:
         nodes: int = 5,
         file: str | Path | None = None,
         files: Sequence[str] = (),
-        engine: Engine | str | None = None,
+        engine: Engine | EngineName | None = None,
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
-        strategy: str | None = None,
+        strategy: StrategyName | None = None,
         cluster: str | None = None,
         join: str | Sequence[str] = (),
         membership: bool = False,
@@ -133,7 +143,7 @@ class Network:
         loss: float = 0.0,
         max_output_lines: int = 0,
         external: ExternalProgramOrDirectory | None = None,
-        interface: ProgramInterface | str | None = None,
+        interface: ProgramInterface | ProgramInterfaceName | None = None,
         storage: bool = False,
         attach: str | os.PathLike[str] | None = None,
         tls: Directory | None = None,
@@ -244,10 +254,10 @@ class Network:
         nodes: int = 5,
         file: str | Path | None = None,
         files: Sequence[str] = (),
-        engine: Engine | str | None = None,
+        engine: Engine | EngineName | None = None,
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
-        strategy: str | None = None,
+        strategy: StrategyName | os.PathLike[str] | None = None,
         cluster: str | None = None,
         join: str | Sequence[str] = (),
         membership: bool = False,
@@ -270,6 +280,8 @@ class Network:
         Args:
             address: ``host:port`` of the server.
             name: Name of the network.
+            strategy: A built-in strategy, or the ``Path`` of a custom strategy on the server, which must have been
+                started with ``--allow-strategies``.
             tls: Client certificate directory. See ``Node``.
             token: Bearer token. See ``Node``.
 
@@ -394,7 +406,7 @@ class Network:
         *,
         neighbors: Nodes = (),
         settings: Mapping[str, float] | None = None,
-        strategy: str | None = None,
+        strategy: StrategyName | None = None,
     ) -> Node:
         """Adds a node to the network and returns it.
 

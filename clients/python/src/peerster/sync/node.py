@@ -34,7 +34,7 @@ from peerster.sync.download import Download
 from peerster.sync.events import EventStream
 from peerster.sync.search import Search
 from peerster.sync.watch import MemberWatch, Watch
-from peerster.enums import EventKind, MemberState, MessageKind
+from peerster.enums import EventKind, MemberState, MessageKind, StrategyName
 from peerster.errors import PeersterError, client_closed
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
@@ -113,7 +113,7 @@ class Node:
         name: str | None = None,
         *,
         peers: str | Node | Sequence[str | Node] = (),
-        strategy: str | None = None,
+        strategy: StrategyName | os.PathLike[str] | None = None,
         cluster: str | None = None,
         join: str | Node | Sequence[str | Node] = (),
         cluster_key: str | Path | None = None,
@@ -131,8 +131,8 @@ class Node:
         Args:
             name: Name of the node. Defaults to a generated name.
             peers: Initial peers, as nodes or gossip addresses.
-            strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the path of a
-                custom strategy (docs/guides/custom-strategies.md).
+            strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the ``Path`` of
+                a custom strategy (docs/guides/custom-strategies.md).
             cluster: Name of the cluster to join (docs/concepts/clusters.md). Defaults to ``"default"`` with ``join``
                 or ``cluster_key``. Otherwise, the node belongs to no cluster and is compatible with the EPFL course.
             join: Seeds through which the node joins its cluster in the background, as nodes or gossip addresses.
@@ -158,7 +158,7 @@ class Node:
         options = {
             "name": name,
             "peers": ",".join(addresses) or None,
-            "strategy": strategy,
+            "strategy": None if strategy is None else os.fspath(strategy),
             "cluster": cluster,
             "join": ",".join(seeds) or None,
             "cluster-key": cluster_key,
@@ -296,7 +296,7 @@ class Node:
                 Applies only if ``min_replicas`` is greater than 1. Other calls wait for at most 30 seconds.
 
         Returns:
-            The origin and the range of IDs.
+            The origin and the range of IDs. To wait for the whole batch, pass its ``last`` to ``await_message``.
 
         Raises:
             PeersterError: INVALID_REQUEST if the batch is empty or too long, or an error of ``send``. If a payload is
@@ -384,14 +384,15 @@ class Node:
     def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
 
-        Private and simple messages have no ID, so the call returns immediately. Use ``watch`` to wait for them.
+        Private and simple messages have no ID and cannot be awaited. Use ``watch`` on the receiving node instead.
 
         Args:
             sent: The result of ``send`` on any node, or a message read from any node.
             timeout: Maximum time to wait, in seconds.
 
         Raises:
-            PeersterError: TIMED_OUT if the rumor does not arrive in time.
+            PeersterError: TIMED_OUT if the rumor does not arrive in time; INVALID_REQUEST for a private or simple
+                message.
         """
         entry = pb.VersionVectorEntry(origin=sent.origin, epoch=sent.epoch, last_id=sent.id)
         request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.duration(timeout))
