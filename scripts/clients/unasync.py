@@ -19,6 +19,8 @@ HEADER = "# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT ED
 
 
 def without_async(source: str) -> str:
+    # These overloads accept coroutine functions, which the synchronous client cannot run.
+    source = re.sub(r" *@overload  # asyncio only\n.*?: \.\.\.\n\n", "", source, flags=re.S)
     source = re.sub(r"\b(async|await) +", "", source)
     return HEADER + re.sub(r"\b\w+\b", lambda word: WORDS.get(word.group(), word.group()), source)
 

@@ -52,6 +52,7 @@ from peerster.models import (
     SentMessage,
 )
 from peerster.sync.download import Download
+from peerster.sync.event_loop import Application, EventLoop, Timer
 from peerster.sync.events import EventStream
 from peerster.sync.grading import grade
 from peerster.sync.network import Network
@@ -63,12 +64,14 @@ from peerster.sync.watch import MemberWatch, Watch
 __version__ = "0.1.0"  # `npm version` copies this value from package.json, and pyproject.toml reads it from here.
 
 __all__ = [
+    "Application",
     "DeliveryStatus",
     "Download",
     "Engine",
     "EngineName",
     "ErrorReason",
     "EventKind",
+    "EventLoop",
     "EventStream",
     "ExternalProgram",
     "FaultKind",
@@ -105,6 +108,7 @@ __all__ = [
     "SentMessage",
     "StrategyName",
     "SyncMode",
+    "Timer",
     "Watch",
     "faults",
     "grade",

@@ -7,6 +7,7 @@ Example:
 """
 
 from peerster.aio.download import Download
+from peerster.aio.event_loop import Application, EventLoop, Timer
 from peerster.aio.events import EventStream
 from peerster.aio.grading import grade
 from peerster.aio.network import Network
@@ -15,4 +16,17 @@ from peerster.aio.search import Search
 from peerster.aio.sweep import sweep
 from peerster.aio.watch import MemberWatch, Watch
 
-__all__ = ["Download", "EventStream", "MemberWatch", "Network", "Node", "Search", "Watch", "grade", "sweep"]
+__all__ = [
+    "Application",
+    "Download",
+    "EventLoop",
+    "EventStream",
+    "MemberWatch",
+    "Network",
+    "Node",
+    "Search",
+    "Timer",
+    "Watch",
+    "grade",
+    "sweep",
+]

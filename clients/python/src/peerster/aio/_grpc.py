@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Generic, Protocol, TypeAlias, TypeVar, cast
+import inspect
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, cast
 
 import grpc
 import grpc.aio
@@ -30,6 +31,9 @@ run_blocking = asyncio.to_thread
 Out = TypeVar("Out")
 Out_co = TypeVar("Out_co", covariant=True)
 
+Result: TypeAlias = Awaitable[Out] | Out
+"""Return type of a function that the user supplies, which may be a coroutine function."""
+
 NodeStub: TypeAlias = "NodeServiceAsyncStub"
 NetworkStub: TypeAlias = "NetworkServiceAsyncStub"
 
@@ -50,6 +54,11 @@ def network_stub(channel: Channel) -> NetworkStub:
 
 def call_if_sync(function: Callable[[], object]) -> None:
     """Does nothing, because a property cannot make an RPC under asyncio. The synchronous client calls ``function``."""
+
+
+async def resolve(result: Result[Out]) -> Out:
+    """Returns the result of a function that the user supplied, and waits for it if necessary."""
+    return cast(Out, await result if inspect.isawaitable(result) else result)
 
 
 async def unary_result(call: Awaitable[Out]) -> Out:
@@ -78,10 +87,15 @@ class StreamReader(Generic[Out]):
         self._responses = responses
         self._pending: asyncio.Future[object | Out] | None = None
 
+    def start(self) -> asyncio.Future[object | Out]:
+        """Returns the pending read, and starts one if there is none."""
+        # Use read() instead of iteration: closing a channel cancels only tasks that wait in a method of the call.
+        self._pending = self._pending or asyncio.ensure_future(self._responses.read())
+        return self._pending
+
     async def next(self, timeout: float | None) -> Out:
         """Returns the next response. Raises TimeoutError after ``timeout`` seconds."""
-        # Use read() instead of iteration: closing a channel cancels only tasks that wait in a method of the call.
-        pending = self._pending = self._pending or asyncio.ensure_future(self._responses.read())
+        pending = self.start()
         done, _ = await asyncio.wait({pending}, timeout=timeout)
         if not done:
             raise TimeoutError
@@ -90,6 +104,11 @@ class StreamReader(Generic[Out]):
         if response is grpc.aio.EOF:
             raise StopAsyncIteration
         return cast(Out, response)
+
+
+async def wait_for_any(readers: Iterable[StreamReader[Any]], timeout: float | None) -> None:
+    """Waits until a reader has a response or an error, or for ``timeout`` seconds."""
+    await asyncio.wait([reader.start() for reader in readers], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
 
 
 def _result(done: asyncio.Future[Out]) -> Out:

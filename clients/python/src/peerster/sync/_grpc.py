@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import inspect
 import threading
 import time
-from collections.abc import Callable, Iterator
-from concurrent.futures import Future, wait
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from typing import TYPE_CHECKING, Annotated, Any, Generic, Protocol, TypeAlias, TypeVar
 
 import grpc
 
@@ -31,6 +32,9 @@ sleep = time.sleep
 Out = TypeVar("Out")
 Out_co = TypeVar("Out_co", covariant=True)
 
+Result: TypeAlias = Annotated[Out, "not awaitable"]
+"""Return type of a function that the user supplies. The asyncio client also accepts coroutine functions."""
+
 
 def open_channel(address: str, credentials: Credentials) -> Channel:
     if credentials.channel is None:
@@ -46,6 +50,14 @@ def run_blocking(function: Callable[[], Out]) -> Out:
 def call_if_sync(function: Callable[[], object]) -> None:
     """Calls a function that makes an RPC on behalf of a property. The asyncio client skips the call."""
     function()
+
+
+def resolve(result: Out) -> Out:
+    """Returns the result of a function that the user supplied. Rejects a coroutine, which would never run."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError(f"{result.__qualname__} is a coroutine function: use peerster.aio.EventLoop to run it")
+    return result
 
 
 def unary_result(result: Out) -> Out:
@@ -68,16 +80,26 @@ class StreamReader(Generic[Out]):
         self._responses = iter(responses)
         self._pending: Future[Out] | None = None
 
+    def start(self) -> Future[Out]:
+        """Returns the pending read, and starts one if there is none."""
+        self._pending = self._pending or _in_background(lambda: next(self._responses))
+        return self._pending
+
     def next(self, timeout: float | None) -> Out:
         """Returns the next response. Raises TimeoutError after ``timeout`` seconds."""
         if timeout is None and self._pending is None:
             return next(self._responses)
-        pending = self._pending = self._pending or _in_background(lambda: next(self._responses))
+        pending = self.start()
         wait([pending], timeout)
         if not pending.done():
             raise TimeoutError
         self._pending = None
         return pending.result()
+
+
+def wait_for_any(readers: Iterable[StreamReader[Any]], timeout: float | None) -> None:
+    """Waits until a reader has a response or an error, or for ``timeout`` seconds."""
+    wait([reader.start() for reader in readers], timeout, FIRST_COMPLETED)
 
 
 def _in_background(function: Callable[[], Out]) -> Future[Out]:

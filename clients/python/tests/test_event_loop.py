@@ -1,0 +1,245 @@
+"""Tests EventLoop on networks and on a standalone node."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+import pytest
+
+from peerster import Application, EventLoop, MemberChange, MemberSnapshot, Message, Network, Node, PeersterError, aio
+from peerster.testing import StartNetwork
+
+
+class Chatter:
+    """Publishes two random numbers, and records everything that it observes."""
+
+    def __init__(self, trace: list[str], app: Application) -> None:
+        self.app, self.trace = app, trace
+        self.texts: list[str] = []
+        self.has_snapshot = False
+        self.remaining = 2
+        self.record("start")
+        app.on_message(self.receive)
+        app.on_member_change(self.update)
+        self.timer = app.call_every(app.random.uniform(0.05, 0.1), self.publish)
+
+    def record(self, event: str) -> None:
+        if random.random() < 0.05:  # Real time must not influence the trace.
+            time.sleep(random.uniform(0, 0.003))
+        self.trace.append(f"{self.app.time()} {self.app.name} {event}")
+
+    def publish(self) -> None:
+        self.record(f"sent {self.app.node.send(str(self.app.random.random())).id}")
+        self.remaining -= 1
+        if self.remaining == 0:
+            self.timer.cancel()
+
+    def receive(self, message: Message) -> None:
+        self.texts.append(message.text)
+        self.record(f"received {message.origin} {message.text}")
+
+    def update(self, update: MemberSnapshot | MemberChange) -> None:
+        self.has_snapshot |= isinstance(update, MemberSnapshot)
+        self.record(f"{update.member.name} {update.reason}" if isinstance(update, MemberChange) else "snapshot")
+
+
+def run_chatter(create_network: StartNetwork, seed: int, engine: str = "emulated") -> tuple[str, ...]:
+    trace: list[str] = []
+    with create_network(None, nodes=3, join="n1", seed=seed, delay=0.01, loss=0.05, engine=engine) as network:
+        network.await_converged()
+        with EventLoop(network) as loop:
+            apps = loop.start(partial(Chatter, trace))
+            network.partition(["n1"])
+            loop.call_later(0.15, network.heal)
+            loop.run_until(lambda: [len(app.texts) for app in apps.values()] == [6] * 3)
+            network["n2"].restart()
+            loop.run_until(lambda: [len(set(app.texts)) for app in apps.values()] == [8] * 3)
+            assert all(app.has_snapshot for app in apps.values())
+        network.delete()
+    return tuple(trace)
+
+
+def test_a_seed_determines_the_trace(create_network: StartNetwork) -> None:
+    with ThreadPoolExecutor(4) as threads:  # Concurrent runs load both the client and the server.
+        *same, other = threads.map(partial(run_chatter, create_network), [7] * 20 + [8])
+    assert len(set(same)) == 1
+    assert other != same[0]
+
+
+def test_the_same_application_runs_on_real_sockets(create_network: StartNetwork) -> None:
+    assert sum(line.endswith("start") for line in run_chatter(create_network, 7, "local")) == 4
+
+
+def test_a_token_that_handlers_pass_on_arrives_at_a_reproducible_time(create_network: StartNetwork) -> None:
+    def relay(app: Application) -> list[int]:
+        values: list[int] = []
+
+        def receive(message: Message) -> None:
+            values.append(value := int(message.text))
+            if value < 20 and app.name == f"n{value % 5 + 1}":
+                app.node.send(str(value + 1))
+
+        app.on_message(receive)
+        return values
+
+    def run() -> object:
+        network = create_network(None, nodes=5, join="n1", seed=7, delay=0.02, loss=0.1)
+        with network, EventLoop(network) as loop:
+            network.await_converged()
+            values = loop.start(relay)
+            network["n1"].send("1")
+            loop.run_until(lambda: 20 in values["n1"])
+            return network["n1"].messages()[-1].accept_time
+
+    assert len({run() for _ in range(4)}) == 1
+
+
+def test_the_application_follows_a_standalone_node_through_a_restart() -> None:
+    with Node.start("alice", cluster="demo") as node:
+        threads = set(threading.enumerate())
+        with EventLoop(node) as loop:
+            apps = loop.start(partial(Chatter, []))
+            loop.run_until(lambda: len(apps["alice"].texts) == 2)
+            first = apps["alice"]
+
+            def crash() -> None:
+                node.kill()
+                node.send("lost")
+
+            first.app.call_later(0, crash)
+            loop.run_until(lambda: not apps)
+            with pytest.raises(PeersterError, match="UNAVAILABLE"):
+                EventLoop(node).start(partial(Chatter, []))
+            node.restart()
+            loop.run_until(lambda: "alice" in apps and len(apps["alice"].texts) == 2)
+            assert apps["alice"] is not first
+            assert apps["alice"].has_snapshot
+        for thread in set(threading.enumerate()) - threads:
+            if thread.name.endswith("(_read)"):  # Reads the output of the restarted process.
+                continue
+            thread.join(5)
+            assert not thread.is_alive()
+
+
+def test_a_kill_in_a_handler_stops_the_application_at_once(create_network: StartNetwork) -> None:
+    calls: list[str] = []
+
+    def crash(app: Application) -> None:
+        def receive(message: Message) -> None:
+            calls.append(message.text)
+            app.node.kill()
+            app.node.send("fails because the node is down")
+
+        app.on_message(receive)
+        app.on_message(lambda _: calls.append("second handler"))
+        app.call_later(0, lambda: calls.append("timer"))
+
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        network["n1"].send_batch(["first", "second"])
+        apps = loop.start(crash, "n1")
+        loop.run_for(1)
+        assert (calls, dict(apps)) == (["first"], {})
+        network.restart("n1")
+        loop.run_until(lambda: "n1" in apps, timeout=0)
+
+
+def test_a_pause_holds_timers_without_a_burst_afterward(create_network: StartNetwork) -> None:
+    times: list[float] = []
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        apps = loop.start(lambda app: app.call_every(1, lambda: times.append(app.time())), "n1")
+        loop.call_later(1.5, lambda: network.pause("n1"))
+        loop.call_later(4.5, lambda: network.resume("n1"))
+        loop.run_for(3)
+        assert list(apps) == ["n1"]
+        loop.run_for(3)
+    assert times == [1, 4.5, 5, 6]
+
+
+def test_a_handler_that_a_pause_interrupts_causes_a_warning(create_network: StartNetwork) -> None:
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        apps = loop.start(lambda app: app.call_later(1, lambda: (network.pause("n1"), app.node.send("late"))), "n1")
+        with pytest.warns(UserWarning, match="a timer of n1 failed .* the node was paused"):
+            loop.run_for(2)
+        assert list(apps) == ["n1"]
+
+
+def test_timers_start_from_the_current_time_and_fire_in_order(create_network: StartNetwork) -> None:
+    calls: list[tuple[str, float]] = []
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        loop.run_for(1)
+        network.advance(9)
+        for name, delay in ("late", 2), ("a", 1), ("b", 1):
+            loop.call_later(delay, partial(lambda name: calls.append((name, loop.time())), name))
+        loop.call_later(1, lambda: calls.append(("canceled", 0))).cancel()
+        network.advance(0.5)
+        loop.run_for(1.5)
+    assert calls == [("a", 11), ("b", 11), ("late", 12)]
+
+
+def test_a_failed_handler_reports_the_node_the_time_and_the_seed(create_network: StartNetwork) -> None:
+    with create_network(nodes=2, seed=42) as network, EventLoop(network) as loop:
+        loop.start(lambda app: app.call_later(2, lambda: 1 / 0), "n2")
+        expected = r"HANDLER_FAILED: a timer of n2 failed at 2.000 s \(seed 42\)"
+        with pytest.raises(PeersterError, match=expected) as raised:
+            loop.run_for(5)
+        assert isinstance(raised.value.__cause__, ZeroDivisionError)
+
+
+def test_a_timeout_explains_the_missing_rumors(create_network: StartNetwork) -> None:
+    with create_network(nodes=2, seed=42) as network, EventLoop(network) as loop:
+        network.partition(["n1"])
+        network["n1"].send("hello")
+        start = loop.time()
+        with pytest.raises(PeersterError, match=r"TIMED_OUT: .* 2 s of virtual time \(seed 42\): .*n2"):
+            loop.run_until(network["n2"].messages, timeout=2)
+        assert loop.time() == pytest.approx(start + 2)
+        network.heal()
+        loop.run_until(network["n2"].messages)
+
+
+MISTAKES: dict[str, Callable[[EventLoop, Network], object]] = {
+    "pass the network": lambda _, network: EventLoop(network["n1"]),
+    "n2 already has an application": lambda loop, _: [loop.start(id, nodes) for nodes in ("n2..n3", "n*")],
+    'no node matches "n9"': lambda loop, _: loop.start(id, "n9"),
+    "runs without membership": lambda loop, _: loop.start(lambda app: app.on_member_change(print)),
+    "already running": lambda loop, _: loop.start(lambda _: loop.run_for(1)),
+    "must be positive": lambda loop, _: loop.call_every(0, print),
+    "invalid delay -1": lambda loop, _: loop.call_later(-1, print),
+    "use peerster.aio.EventLoop": lambda loop, _: loop.run_until(lambda: asyncio.sleep(0)),
+}
+
+
+@pytest.mark.parametrize("message", MISTAKES)
+def test_a_mistake_raises_a_clear_error(create_network: StartNetwork, message: str) -> None:
+    with create_network(nodes=3) as network, EventLoop(network) as loop:
+        with pytest.raises((PeersterError, TypeError, ValueError), match=message):
+            MISTAKES[message](loop, network)
+
+
+def test_asyncio_runs_plain_and_coroutine_handlers(create_network: StartNetwork, alice: Node) -> None:
+    async def greeter(app: aio.Application) -> list[str]:
+        texts: list[str] = []
+        await app.node.info()
+        app.on_message(lambda message: texts.append(message.text))
+        app.call_later(0.01, lambda: app.node.send(f"greeting from {app.name}"))
+        return texts
+
+    async def greet(target: aio.Network | aio.Node, sender: str, receiver: str) -> None:
+        async with target, aio.EventLoop(target) as loop:
+            inboxes = await loop.start(greeter)
+            await loop.run_until(lambda: f"greeting from {sender}" in inboxes[receiver])
+            await loop.close()
+            assert asyncio.all_tasks() == {asyncio.current_task()}
+
+    async def main(network: Network) -> None:
+        await greet(aio.Network(network.address, network.name), "n1", "n2")
+        await greet(aio.Node(alice.address), "alice", "alice")
+
+    with create_network(nodes=2) as network:
+        asyncio.run(main(network))
