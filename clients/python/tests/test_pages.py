@@ -24,6 +24,8 @@ CODE_BLOCK = re.compile(r"(?<! -->\n)^```python\n(.*?)^```", re.M | re.S)
 def code_blocks(page: Path) -> list[str]:
     """Returns a page's code blocks, padded with blank lines so that tracebacks show line numbers in the page."""
     text = page.read_text(encoding="utf-8")
+    if page.name == "test-an-application.md":  # test_counter_tutorial.py follows this tutorial.
+        return []
     if page.name == "harness-python.md":  # The tutorial's blocks are parts of one file.
         return ["\n\n".join(CODE_BLOCK.findall(text))]
     return ["\n" * text.count("\n", 0, block.start(1)) + block[1] for block in CODE_BLOCK.finditer(text)]

@@ -15,7 +15,8 @@ export async function pythonReference() {
     title: 'Python client',
     introduction: `This page lists the public API of the Python package \`peerster\` and its pytest fixtures. The module \`peerster.aio\`
 provides the same classes for asyncio. For a tutorial, see
-[Write a harness in Python](../getting-started/harness-python.md).`,
+[Write a harness in Python](../getting-started/harness-python.md). For \`EventLoop\`, see
+[Test an application](../getting-started/test-an-application.md).`,
     sections: [editProse(markdown, simplify)],
   });
 }

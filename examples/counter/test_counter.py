@@ -1,0 +1,36 @@
+import random
+
+import peerster
+import pytest
+from counter import Counter
+
+
+def test_healthy_network(peerster_network):
+    network = peerster_network(nodes=3, join="n1", seed=1)
+    network.await_converged()
+    with peerster.EventLoop(network) as loop:
+        counters = loop.start(Counter)
+        loop.run_until(lambda: [counter.value for counter in counters.values()] == [9, 9, 9])
+
+
+@pytest.mark.parametrize("seed", range(1, 11))
+def test_partition(peerster_network, seed):
+    network = peerster_network(nodes=3, join="n1", seed=seed)
+    network.await_converged()
+    schedule = random.Random(seed)
+    isolated, start = schedule.choice(["n1", "n2", "n3"]), schedule.uniform(0, 5)
+    with peerster.EventLoop(network) as loop:
+        counters = loop.start(Counter)
+        loop.call_later(start, lambda: network.partition([isolated]))
+        loop.call_later(start + 1, network.heal)
+        loop.run_until(lambda: [counter.value for counter in counters.values()] == [9, 9, 9], timeout=30)
+
+
+def test_restart(peerster_network):
+    network = peerster_network(nodes=3, join="n1")
+    network.await_converged()
+    with peerster.EventLoop(network) as loop:
+        counters = loop.start(Counter)
+        loop.run_until(lambda: [counter.value for counter in counters.values()] == [9, 9, 9])
+        network["n2"].restart()
+        loop.run_until(lambda: [counter.value for counter in counters.values()] == [12, 12, 12])
