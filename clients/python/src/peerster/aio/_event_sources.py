@@ -25,7 +25,7 @@ from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
 SECOND_NS = 1_000_000_000
-PAST = -1
+PAST = -SECOND_NS
 """A deadline that has always passed, even at time 0."""
 
 
@@ -54,8 +54,6 @@ class NetworkSource:
     async def poll(self, nodes: Collection[str], deadline: int) -> tuple[int, npb.ApplicationEvent | None]:
         response = await self._call(self._loop_id, nodes, deadline)
         event = response.event if response.HasField("event") else None
-        if deadline == PAST and event is not None and not event.HasField("lifecycle"):
-            event = None  # No deadline is in the past at time 0. The server returns an uncounted event again.
         self._loop_id = response.loop_id
         self._event_count += event is not None
         return response.time.ToNanoseconds(), event
@@ -77,7 +75,7 @@ class NetworkSource:
         request = npb.PollEventLoopRequest(
             network=self._network.name, loop_id=loop_id, nodes=nodes, event_count=self._event_count if loop_id else 0
         )
-        request.deadline.FromNanoseconds(max(0, deadline))
+        request.deadline.FromNanoseconds(deadline)
         timeout = CALL_TIMEOUT_SECONDS if deadline == PAST else None
         return await self._network._call(self._network._rpc.PollEventLoop, request, timeout)
 
