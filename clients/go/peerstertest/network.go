@@ -138,14 +138,30 @@ func report(t testing.TB, network *peerster.Network) {
 	t.Logf("seed %d; reproduce with: %s", network.Seed(), rerunCommand(t.Name(), network.Seed()))
 }
 
-// rerunCommand returns the command that reruns a test with the same engine and seed.
+// rerunCommand returns the command that reruns a test with the same engine and seed, and with the flags that the
+// test package defines itself.
 func rerunCommand(test string, seed uint64) string {
 	engine := ""
 	if *engineFlag != "" {
 		engine = " -peerster.engine=" + *engineFlag
 	}
+	ownFlags := ""
+	flag.Visit(func(f *flag.Flag) {
+		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "peerster.") {
+			ownFlags += " " + quoteForShell("-"+f.Name+"="+f.Value.String())
+		}
+	})
 	name := strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")
-	return fmt.Sprintf("go test -run '^%s$'%s -peerster.seed=%d", name, engine, seed)
+	return fmt.Sprintf("go test -run %s%s -peerster.seed=%d%s", quoteForShell("^"+name+"$"), engine, seed, ownFlags)
+}
+
+var plainWord = regexp.MustCompile(`^[\w=./:,-]+$`)
+
+func quoteForShell(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // reportLines logs the recent output of up to maxReportedNodes nodes, omitting routine lines such as Status packets.
