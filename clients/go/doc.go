@@ -25,6 +25,11 @@
 // A context deadline is always real time. A timeout parameter is network time, which is virtual on the emulated engine.
 // By default, virtual time advances only while a call waits, for example [Network.AwaitConverged].
 //
+// # Applications
+//
+// An [EventLoop] runs your own application on the nodes, with handlers and timers. On the emulated engine, a seed
+// reproduces the run.
+//
 // # Errors
 //
 // Failed calls return an [*Error]. Use [ReasonOf] to distinguish errors, for example [ReasonTimedOut] from

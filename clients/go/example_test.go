@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/peerster/peerster/clients/go"
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
 // This example publishes a message in an emulated ring of ten nodes and reads it at another node.
@@ -123,4 +124,46 @@ func ExampleGrade() {
 	}
 	fmt.Println(result, result.ExitCode)
 	// Output: PASS 0
+}
+
+// This example runs an application on three nodes. Each instance greets the others after one second of virtual time.
+func ExampleEventLoop() {
+	ctx := context.Background()
+	network, err := peerster.StartNetwork(ctx, peerster.Topology("line", 3))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer network.Close()
+	loop, err := peerster.NewEventLoop(ctx, network)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer loop.Close()
+
+	type greeter struct{ greetings int }
+	greeters, err := peerster.StartApplication(ctx, loop, func(_ context.Context, app *peerster.Application) (*greeter, error) {
+		instance := &greeter{}
+		app.OnMessage(func(context.Context, *pb.NodeMessage) error {
+			instance.greetings++
+			return nil
+		})
+		app.CallLater(time.Second, func(ctx context.Context) error {
+			_, err := app.Node().Send(ctx, "hello from "+app.Name())
+			return err
+		})
+		return instance, nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := loop.RunFor(ctx, time.Minute); err != nil {
+		log.Fatal(err)
+	}
+	for name, instance := range greeters.All() {
+		fmt.Println(name, instance.greetings)
+	}
+	// Output:
+	// n1 3
+	// n2 3
+	// n3 3
 }

@@ -1,0 +1,304 @@
+// Tests the event loop on emulated networks, on real sockets and on a standalone node.
+
+package peerster_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peerster/peerster/clients/go"
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+func newLoop[T *peerster.Network | *peerster.Node](t *testing.T, target T) *peerster.EventLoop {
+	t.Helper()
+	loop := must(peerster.NewEventLoop(testContext(t), target))(t)
+	t.Cleanup(loop.Close)
+	return loop
+}
+
+// createLoop returns a line of three nodes with seed 7, and a loop for that network.
+func createLoop(t *testing.T) (context.Context, *peerster.Network, *peerster.EventLoop) {
+	t.Helper()
+	request, seed := peerster.Topology("line", 3), uint64(7)
+	request.Seed = &seed
+	network := createNetwork(t, request)
+	return testContext(t), network, newLoop(t, network)
+}
+
+// startWith starts an application whose start function cannot fail and whose instance is the Application.
+func startWith(t *testing.T, loop *peerster.EventLoop, start func(*peerster.Application), names ...string) *peerster.Instances[*peerster.Application] {
+	t.Helper()
+	return must(peerster.StartApplication(testContext(t), loop, func(_ context.Context, app *peerster.Application) (*peerster.Application, error) {
+		start(app)
+		return app, nil
+	}, names...))(t)
+}
+
+func expectFailure(t *testing.T, err error, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			t.Fatalf("got error %v, want it to contain %q", err, part)
+		}
+	}
+}
+
+// chat is an application that publishes two random texts at every start, and records everything that it observes.
+type chat struct {
+	texts       map[string]bool
+	sent        int
+	hasSnapshot bool
+}
+
+func startChat(trace *[]string) func(context.Context, *peerster.Application) (*chat, error) {
+	return func(_ context.Context, app *peerster.Application) (*chat, error) {
+		c := &chat{texts: map[string]bool{}}
+		record := func(values ...any) {
+			if rand.IntN(20) == 0 {
+				time.Sleep(rand.N(3 * time.Millisecond)) // Real time must not affect an emulated run.
+			}
+			*trace = append(*trace, fmt.Sprintln(app.Time(), app.Name(), values))
+		}
+		app.OnMessage(func(_ context.Context, message *pb.NodeMessage) error {
+			record(message.Origin, message.Id, message.Text)
+			c.texts[message.Text] = true
+			return nil
+		})
+		var timer *peerster.Timer
+		timer = app.CallEvery(100*time.Millisecond+time.Duration(app.Random().Int64N(1e8)), func(ctx context.Context) error {
+			if c.sent++; c.sent == 2 {
+				timer.Cancel()
+			}
+			_, err := app.Node().Send(ctx, fmt.Sprint(app.Random().Uint64()))
+			return err
+		})
+		return c, app.OnMemberChange(func(_ context.Context, update *pb.WatchMembersResponse) error {
+			c.hasSnapshot = c.hasSnapshot || update.GetSnapshot() != nil
+			record(len(update.GetSnapshot().GetMembers()), update.GetChange().GetMember().GetName(), update.GetChange().GetReason())
+			return nil
+		})
+	}
+}
+
+// runChat runs chat with packet loss, delay, a partition and a restart until all nodes agree, and returns the trace.
+func runChat(t *testing.T, engine npb.NetworkEngine, seed uint64) (trace []string) {
+	t.Helper()
+	request := peerster.SelfOrganizing(3)
+	request.Engine, request.Seed = engine, &seed
+	ctx, network := testContext(t), createNetwork(t, request)
+	defer func() { check(t, network.Delete(ctx)) }()
+	check(t, network.AwaitConverged(ctx, time.Minute))
+	loop := newLoop(t, network)
+	chats := must(peerster.StartApplication(ctx, loop, startChat(&trace)))(t)
+	partition := peerster.WithDuration(300*time.Millisecond, peerster.Partition([]string{"n3"}))
+	must(network.AddFaults(ctx, peerster.Loss(0.05), peerster.Delay(10*time.Millisecond), partition))(t)
+	before, _ := chats.Get("n2")
+	loop.CallLater(500*time.Millisecond, func(ctx context.Context) error { return network.Node("n2").Restart(ctx) })
+	check(t, loop.RunFor(ctx, time.Second))
+	check(t, loop.RunUntil(ctx, time.Minute, func(context.Context) (bool, error) {
+		first, _ := chats.Get("n1")
+		for _, c := range chats.All() {
+			if c.sent < 2 || !c.hasSnapshot || len(c.texts) < 6 || !maps.Equal(c.texts, first.texts) {
+				return false, nil
+			}
+		}
+		return chats.Len() == 3, nil
+	}))
+	if after, _ := chats.Get("n2"); after == before {
+		t.Error("the restart did not create a new instance")
+	}
+	return trace
+}
+
+func TestEventLoopReproducesTraceFromSeed(t *testing.T) {
+	t.Parallel()
+	want := runChat(t, peerster.EngineEmulated, 1)
+	for range 19 {
+		if got := runChat(t, peerster.EngineEmulated, 1); !slices.Equal(got, want) {
+			t.Fatalf("got trace\n%v\nwant\n%v", got, want)
+		}
+	}
+	if slices.Equal(runChat(t, peerster.EngineEmulated, 2), want) {
+		t.Error("seeds 1 and 2 gave the same trace")
+	}
+}
+
+func TestEventLoopRunsOnRealSockets(t *testing.T) {
+	t.Parallel()
+	runChat(t, peerster.EngineLocal, 1)
+}
+
+func TestEventLoopFollowsRestartOfStandaloneNode(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	node := must(peerster.StartNode(ctx, "alice", "-cluster=test", "-membership", "-data="+t.TempDir()))(t)
+	defer node.Close()
+	loop := newLoop(t, node)
+	chats := must(peerster.StartApplication(ctx, loop, startChat(new([]string))))(t)
+	awaitTexts := func(count int) {
+		check(t, loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) {
+			c, isRunning := chats.Get("alice")
+			return isRunning && c.hasSnapshot && len(c.texts) == count, nil
+		}))
+	}
+	awaitTexts(2)
+	check(t, node.Kill(ctx))
+	check(t, loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) { return chats.Len() == 0, nil }))
+	_, err := peerster.StartApplication(ctx, newLoop(t, node), startChat(nil))
+	expectFailure(t, err, "Unavailable")
+	check(t, node.Restart(ctx))
+	awaitTexts(4) // The new instance also receives the two stored texts.
+	loop.Close()
+
+	// A call that fails because the node has died is a crash of the application, not a failure.
+	loop = newLoop(t, node)
+	apps := startWith(t, loop, func(app *peerster.Application) {
+		app.CallLater(0, func(ctx context.Context) error {
+			check(t, node.Kill(ctx))
+			_, err := node.Send(ctx, "too late")
+			return err
+		})
+	})
+	check(t, loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) { return apps.Len() == 0, nil }))
+}
+
+func TestKillInHandlerStopsApplicationAtOnce(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	var calls []string
+	apps := startWith(t, loop, func(app *peerster.Application) {
+		app.CallLater(time.Second, func(ctx context.Context) error {
+			calls = append(calls, app.Name())
+			check(t, network.Kill(ctx, "n1", "n2"))
+			_, err := app.Node().Send(ctx, "fails on n1")
+			return err
+		})
+	})
+	check(t, loop.RunFor(ctx, 2*time.Second))
+	expectEqual(t, calls, []string{"n1", "n3"})
+	expectEqual(t, apps.Len(), 1)
+	check(t, network.Restart(ctx, "*"))
+	check(t, loop.RunUntil(ctx, 0, func(context.Context) (bool, error) {
+		expectEqual(t, apps.Len(), 3)
+		return true, nil
+	}))
+}
+
+func TestPauseHoldsTimersWithoutCatchingUp(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	var times []time.Duration
+	apps := startWith(t, loop, func(app *peerster.Application) {
+		app.CallEvery(time.Second, func(context.Context) error {
+			times = append(times, app.Time())
+			return nil
+		})
+	}, "n1")
+	loop.CallLater(1500*time.Millisecond, network.Node("n1").Pause)
+	loop.CallLater(4500*time.Millisecond, network.Node("n1").Resume)
+	check(t, loop.RunFor(ctx, 3*time.Second))
+	expectEqual(t, apps.Len(), 1)
+	check(t, loop.RunFor(ctx, 3*time.Second))
+	expectEqual(t, times, "[1s 4.5s 5s 6s]")
+}
+
+func TestMessagesPrecedeTimersAndTimeFollowsAdvance(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	var calls []string
+	record := func(name string) func(context.Context) error {
+		return func(context.Context) error {
+			calls = append(calls, fmt.Sprint(name, "@", loop.Time()))
+			return nil
+		}
+	}
+	startWith(t, loop, func(app *peerster.Application) {
+		app.OnMessage(func(ctx context.Context, message *pb.NodeMessage) error { return record(message.Text)(ctx) })
+	}, "n1")
+	must(network.Advance(ctx, 10*time.Second))(t)
+	loop.CallLater(time.Second, record("later"))
+	loop.CallLater(0, record("first"))
+	loop.CallLater(0, record("canceled")).Cancel()
+	loop.CallLater(0, record("second"))
+	must(network.Node("n1").Send(ctx, "message"))(t)
+	check(t, loop.RunFor(ctx, time.Second))
+	expectEqual(t, calls, "[message@10s first@10s second@10s later@11s]")
+}
+
+func TestHandlerFailureNamesNodeTimeAndSeed(t *testing.T) {
+	t.Parallel()
+	ctx, _, loop := createLoop(t)
+	cause := errors.New("out of stock")
+	startWith(t, loop, func(app *peerster.Application) {
+		app.CallLater(time.Second, func(context.Context) error { return cause })
+		app.CallLater(2*time.Second, func(context.Context) error { panic("bad index") })
+		app.CallLater(3*time.Second, loop.Run)
+		app.CallLater(4*time.Second, func(context.Context) error { runtime.Goexit(); return nil })
+	}, "n2")
+	err := loop.Run(ctx)
+	expectFailure(t, err, "HANDLER_FAILED: a timer on n2 failed at 1s (seed 7): out of stock")
+	expectEqual(t, errors.Is(err, cause), true)
+	expectFailure(t, loop.Run(ctx), "HANDLER_FAILED", "at 2s (seed 7): panic: bad index", "loop_test.go")
+	expectFailure(t, loop.Run(ctx), "HANDLER_FAILED", "while the event loop is running")
+
+	// t.Fatal calls runtime.Goexit, which must end the calling goroutine and leave the loop usable.
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		t.Errorf("Run returned %v after runtime.Goexit", loop.Run(ctx))
+	}()
+	<-exited
+	check(t, loop.RunFor(ctx, time.Second))
+}
+
+func TestRunUntilTimesOutWithSeedAndExplanation(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	must(network.Partition(ctx, []string{"n3"}))(t)
+	must(network.Node("n1").Send(ctx, "hello"))(t)
+	checks := 0
+	err := loop.RunUntil(ctx, time.Second, func(context.Context) (bool, error) { checks++; return false, nil })
+	expectFailure(t, err, "TIMED_OUT", "within 1s of virtual time (seed 7)", "n3 is missing")
+	expectEqual(t, checks, 11)
+	expectEqual(t, loop.Time(), time.Second)
+}
+
+func TestCanceledContextEndsRun(t *testing.T) {
+	t.Parallel()
+	request := peerster.Topology("line", 1)
+	request.Engine = peerster.EngineLocal
+	loop := newLoop(t, createNetwork(t, request))
+	startWith(t, loop, func(*peerster.Application) {})
+	ctx, cancel := context.WithCancel(testContext(t))
+	defer time.AfterFunc(100*time.Millisecond, cancel).Stop()
+	if err := loop.Run(ctx); !errors.Is(err, context.Canceled) {
+		t.Fatalf("got %v, want context.Canceled", err)
+	}
+	check(t, loop.RunFor(testContext(t), time.Millisecond))
+}
+
+func TestEventLoopRejectsMisuse(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	_, err := peerster.NewEventLoop(ctx, network.Node("n1"))
+	expectFailure(t, err, "INVALID_REQUEST", "pass the network")
+	expectEqual(t, startWith(t, loop, func(*peerster.Application) {}, "n2..n3", "?3").Len(), 2)
+	for name, want := range map[string]string{"n9": "UNKNOWN_NODE", "n*": "n2 already has an application", "n1": "n1 runs without membership"} {
+		_, err = peerster.StartApplication(ctx, loop, startChat(nil), name)
+		expectFailure(t, err, want)
+	}
+	check(t, loop.RunFor(ctx, time.Second))
+	expectEqual(t, must(network.Node("n1").VersionVector(ctx))(t)["n1"], 0) // The timer of the failed start has not run.
+	loop.Close()
+	expectFailure(t, loop.RunFor(ctx, time.Second), "the event loop is closed")
+}
