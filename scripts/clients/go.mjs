@@ -21,6 +21,7 @@ export async function generateGo() {
 
 const ENV = { PEERSTER_PROGRAM: join(process.cwd(), 'dist/peerster.cjs') };
 const GRADER = 'examples/grader';
+const COUNTER = 'examples/counter/go';
 const NODE_LIBRARY = 'clients/go/gossipnode';
 const NODE = 'examples/node';
 
@@ -44,7 +45,7 @@ export async function testGo({ isThorough }) {
   const vetExampleNode = () => [runCheck(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE })];
   return (
     await Promise.all([
-      ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
+      ...[MODULE, GRADER, COUNTER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
       ...(isThorough ? vetExampleNode() : []),
     ])
   ).flat();

@@ -1,0 +1,79 @@
+// Package counter is a replicated counter. Each node increments the counter three times, at random moments.
+//
+//	go -C examples/counter/go test          # tests Counter, which passes
+//	go -C examples/counter/go test -buggy   # tests BuggyCounter, which fails for some seeds
+package counter
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/peerster/peerster/clients/go"
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+)
+
+const topic = "counter"
+
+// Counter is a grow-only counter (G-Counter). Each run of each node publishes its own count, and the value is the sum of
+// the counts.
+type Counter struct {
+	node   *peerster.Node
+	self   run
+	counts map[run]int
+}
+
+// run identifies one run of a node. A restarted node counts from zero under a new epoch.
+type run struct{ origin, epoch string }
+
+// Start starts a Counter. Pass it to [peerster.StartApplication].
+func Start(ctx context.Context, app *peerster.Application) (*Counter, error) {
+	members, err := app.Node().Members(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	c := &Counter{node: app.Node(), counts: map[run]int{}}
+	for _, member := range members {
+		if member.Local {
+			c.self = run{member.Name, member.GetEpoch()}
+		}
+	}
+	app.OnMessage(c.receive)
+	scheduleIncrements(app, c.increment)
+	return c, nil
+}
+
+// Value returns the number of increments that this replica has seen.
+func (c *Counter) Value() (value int) {
+	for _, count := range c.counts {
+		value += count
+	}
+	return value
+}
+
+func (c *Counter) increment(ctx context.Context) error {
+	c.counts[c.self]++
+	return publish(ctx, c.node, c.counts[c.self])
+}
+
+func (c *Counter) receive(_ context.Context, message *pb.NodeMessage) error {
+	if message.Topic != topic {
+		return nil
+	}
+	count, err := strconv.Atoi(message.Text)
+	key := run{message.Origin, message.GetEpoch()}
+	c.counts[key] = max(c.counts[key], count)
+	return err
+}
+
+// scheduleIncrements calls increment three times within five seconds.
+func scheduleIncrements(app *peerster.Application, increment func(context.Context) error) {
+	for range 3 {
+		app.CallLater(time.Duration(app.Random().Int64N(int64(5*time.Second))), increment)
+	}
+}
+
+func publish(ctx context.Context, node *peerster.Node, number int) error {
+	_, err := node.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Text: strconv.Itoa(number)})
+	return err
+}

@@ -1,0 +1,79 @@
+package counter
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/peerstertest"
+)
+
+var isBuggy = flag.Bool("buggy", false, "test BuggyCounter instead of Counter")
+
+type replica interface{ Value() int }
+
+func start(ctx context.Context, app *peerster.Application) (replica, error) {
+	if *isBuggy {
+		return StartBuggy(ctx, app)
+	}
+	return Start(ctx, app)
+}
+
+func TestPartitionAndRestart(t *testing.T) {
+	for seed := uint64(1); seed <= 6; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { testSeed(t, seed) })
+	}
+}
+
+func testSeed(t *testing.T, seed uint64) {
+	ctx := context.Background()
+	request := peerstertest.SelfOrganizing(3, "n1")
+	request.Seed = &seed
+	network := peerstertest.StartNetwork(t, request)
+	check(t, network.AwaitConverged(ctx, time.Minute))
+	loop, err := peerster.NewEventLoop(ctx, network)
+	check(t, err)
+	defer loop.Close()
+	counters, err := peerster.StartApplication(ctx, loop, start)
+	check(t, err)
+
+	awaitValue := func(want int) {
+		t.Helper()
+		var values []int
+		err := loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) {
+			values = nil
+			for _, counter := range counters.All() {
+				values = append(values, counter.Value())
+			}
+			return slices.Equal(values, []int{want, want, want}), nil
+		})
+		if err != nil {
+			t.Fatalf("got values %v, want %d on every node: %v", values, want, err)
+		}
+	}
+
+	// The seed also determines the faults: one node is isolated for two seconds.
+	schedule := rand.New(rand.NewPCG(seed, 0))
+	isolated := fmt.Sprint("n", 1+schedule.IntN(3))
+	loop.CallLater(time.Duration(schedule.Int64N(int64(5*time.Second))), func(ctx context.Context) error {
+		_, err := network.AddFaults(ctx, peerster.WithDuration(2*time.Second, peerster.Partition([]string{isolated})))
+		return err
+	})
+	awaitValue(9)
+
+	// The restarted node has lost its state, and increments three more times.
+	check(t, network.Node("n2").Restart(ctx))
+	awaitValue(12)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,40 @@
+// Checks that the seeds find the bug in BuggyCounter, and that the logged command reproduces the failure.
+
+package counter
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	failurePattern = regexp.MustCompile(`got values .*`)
+	commandPattern = regexp.MustCompile(`reproduce with: go test -run '(.*)' (.*)`)
+)
+
+func TestBugIsFoundAndReplayed(t *testing.T) {
+	found := runFailingTests(t, "^TestPartitionAndRestart$", "-buggy", "-test.failfast")
+	failure, command := failurePattern.FindString(found), commandPattern.FindStringSubmatch(found)
+	if failure == "" || command == nil {
+		t.Fatalf("the output has no lost increment or no command:\n%s", found)
+	}
+	replayed := runFailingTests(t, command[1], strings.Fields(command[2])...)
+	if failurePattern.FindString(replayed) != failure {
+		t.Fatalf("%q did not reproduce %q:\n%s", command[0], failure, replayed)
+	}
+}
+
+// runFailingTests runs the matching tests of this package in a new process, and returns their output.
+func runFailingTests(t *testing.T, pattern string, flags ...string) string {
+	t.Helper()
+	program, err := os.Executable()
+	check(t, err)
+	output, err := exec.Command(program, append([]string{"-test.run=" + pattern}, flags...)...).CombinedOutput()
+	if err == nil {
+		t.Fatalf("%s passed with %v:\n%s", pattern, flags, output)
+	}
+	return string(output)
+}
