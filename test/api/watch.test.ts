@@ -148,14 +148,15 @@ test('a watch whose filter matches nothing in a long log reports progress up to 
   await watch.next();
   let response = await watch.next();
   while (decodePosition(response.resumeToken) !== 30_000) response = await watch.next();
-  expect(response.event).toEqual({ $case: 'progress', value: {} });
+  expect(response.event).toEqual({ $case: 'progress', value: { pendingMessage: '' } });
 });
 
 test('an idle watch sends periodic progress responses', async () => {
   const { client } = await startTestServer();
   const watch = stepReader(client.watchRumors({ progressInterval: { seconds: 0n, nanos: 100_000_000 } }));
   await watch.next();
-  for (let i = 0; i < 2; i++) expect((await watch.next()).event).toEqual({ $case: 'progress', value: {} });
+  for (let i = 0; i < 2; i++)
+    expect((await watch.next()).event).toEqual({ $case: 'progress', value: { pendingMessage: '' } });
 });
 
 /** Returns the resume token at the end of a log that contains the given messages. */

@@ -18,10 +18,8 @@ import {
   awaitChange,
   awaitMessagesSaved,
   awaitVersionVector,
-  type Waiter,
   type WaitOptions,
 } from '../../node/control/change-notifier.js';
-import type { NodeClock } from '../../node/control/node-control.js';
 import { resolveOrigin } from '../../node/control/version-vector.js';
 import { readLog } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
@@ -99,11 +97,6 @@ function startAfter(token: string, isBackward: boolean, { log, incarnation }: Re
 }
 
 const PROGRESS_INTERVAL_MS = { default: 10_000, min: 100 };
-/**
- * Maximum amount of virtual time, in milliseconds, by which a watch advances the clock while no messages arrive.
- * Without this limit, a watch on an idle emulated network would keep the emulator running forever.
- */
-const MAX_IDLE_ADVANCE_MS = 60_000;
 
 /** Streams messages until the client ends the call. Throws CLOSED when the node closes. */
 export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = async function* (
@@ -123,7 +116,6 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     waiter.wake();
   }, interval);
   const { clock } = context.control;
-  let readAt = clock.now();
   try {
     yield {
       event: { $case: 'subscribed', value: { logReset: start.logReset, virtualTime: clock.isVirtual } },
@@ -133,16 +125,12 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
       context.notifier.checkOpen();
       let response: Uint8Array | undefined;
       if (position < context.log.end) ({ response, next: position } = group.read(position));
-      if (response !== undefined) readAt = clock.now();
       if (response !== undefined || isProgressDue) {
         yield response ?? { event: { $case: 'progress', value: {} }, resumeToken: context.resumeTokenAt(position) };
         isProgressDue = false;
         progressTimer.refresh();
       } else if (position < context.log.end) await setImmediate();
-      else
-        await (request.advanceTime
-          ? waitAdvancingTime(waiter, clock, readAt + MAX_IDLE_ADVANCE_MS - clock.now())
-          : waiter.wait());
+      else await waiter.wait();
     }
   } finally {
     clearInterval(progressTimer);
@@ -150,15 +138,6 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     group.leave();
   }
 };
-
-/** Waits for a notification while letting virtual time advance by at most `ms` milliseconds. */
-async function waitAdvancingTime(waiter: Waiter, clock: NodeClock, ms: number): Promise<void> {
-  const endRun = clock.beginWait();
-  const cancelTimer = clock.after(Math.max(0, ms), endRun);
-  await waiter.wait();
-  cancelTimer();
-  endRun();
-}
 
 function progressInterval(request: WatchRumorsRequest): number {
   if (request.progressInterval === undefined) return PROGRESS_INTERVAL_MS.default;

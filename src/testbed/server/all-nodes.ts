@@ -283,7 +283,7 @@ class AllNodesWatch {
     // Send a progress response if messages were skipped, so that the client gets a new resume token. With the old
     // token, its next wait would return immediately, and virtual time would never advance.
     if (event?.$case === 'progress' || fresh.length < messages.length)
-      yield { event: { $case: 'progress', value: {} }, resumeToken: this.tokens.text };
+      yield { event: { $case: 'progress', value: api.WatchProgress.create() }, resumeToken: this.tokens.text };
   }
 
   /**
@@ -386,7 +386,10 @@ class AllNodesWatch {
       this.hasRestarted ||= response.event.value.logReset;
       this.tokens.set(name, response.resumeToken);
       // Send a progress response, so that the client can replace a resume token that refers to the node's previous log.
-      const progress = { event: { $case: 'progress', value: {} }, resumeToken: response.resumeToken } as const;
+      const progress = {
+        event: { $case: 'progress', value: api.WatchProgress.create() },
+        resumeToken: response.resumeToken,
+      } as const;
       if (!this.starting.delete(node)) this.queue.push({ node: name, response: progress, onConsumed: () => {} });
       return this.waiter.wake();
     }

@@ -13,9 +13,10 @@ import { type NodeClient, networkRequest, startTestNetwork, startTestServer } fr
 /** Reads at least `count` messages from a watch of all nodes. */
 async function read(all: NodeClient, count: number, request: Partial<WatchRumorsRequest>): Promise<NodeMessage[]> {
   const messages: NodeMessage[] = [];
-  for await (const { event } of all.watchRumors({ advanceTime: true, ...request })) {
+  for await (const { event, resumeToken } of all.watchRumors(request)) {
     if (event?.$case === 'batch') messages.push(...event.value.messages);
     if (messages.length >= count) break;
+    await all.listMessages({ pageToken: resumeToken, waitTimeout: toDuration(60_000) }); // Advances virtual time.
   }
   return messages;
 }
@@ -51,7 +52,7 @@ test('ListMessages for all nodes advances virtual time only until the next unrea
       (await node('*').listMessages({ pageToken: resumeToken, waitTimeout: toDuration(9_000) })).nextPageToken,
     ).toBe(resumeToken);
     times.push((await networks.getNetwork({})).network?.time);
-    resumeToken = (await read(node('*'), count, { fromBeginning: true, advanceTime: false })).at(-1)?.resumeToken ?? '';
+    resumeToken = (await read(node('*'), count, { fromBeginning: true })).at(-1)?.resumeToken ?? '';
   }
   expect(times[0]).toEqual(toDuration(1_000));
 });
@@ -123,11 +124,12 @@ test.each([
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
     const { resumeToken = '' } = (await first.next()).value ?? {};
     await first.return?.(); // Simulate a broken connection.
-    const stream = stepReader(node('*').watchRumors({ advanceTime: true, resumeToken }));
+    const stream = stepReader(node('*').watchRumors({ resumeToken }));
     expect((await stream.next()).event?.$case).toBe('subscribed');
     await networks.restartNodes({ nodes: n3, memory });
     if (later > 0) await networks.advance({ duration: toDuration(later) });
     await node('n1').sendMessage({ text: 'new' });
+    await networks.awaitConverged({});
     expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
   },
 );

@@ -15,10 +15,12 @@ import {
   DownloadFileRequest,
   ListMessagesRequest,
   ListMessagesResponse,
+  type MessageFilter,
   MessageKind,
   type NodeServiceClient,
   NodeServiceDefinition,
   SendMessageRequest,
+  WatchRumorsRequest,
 } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { DeliveryObstacleFinder } from '../../checker/missing-rumors.js';
@@ -26,6 +28,7 @@ import { type Diagnosis, type FileLookup, formatPath, UnicastDiagnoser } from '.
 import type { TracedDownload, TracedMessage } from '../../checker/unicast-tracer.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { resolveNodeIndex } from '../select-nodes.js';
+import { findPendingRumor, reportStalls } from '../stalled-watch.js';
 import { explainMissingRumors } from './run-until.js';
 
 /** Maximum number of private messages, and of downloads, in a response. The most recent ones are listed. */
@@ -212,7 +215,7 @@ interface RoutedCall {
 
 /**
  * Wraps the route to a node, or to all nodes if `node` is undefined. The wrapper records private messages and
- * downloads, and explains why a download failed or why a wait for a message returned nothing.
+ * downloads, and explains why a download failed or why a wait for a message returned nothing or has stalled.
  */
 export function withExplanations(
   hosted: HostedNetwork,
@@ -224,6 +227,7 @@ export function withExplanations(
       const routed: RoutedCall = { hosted, node, call, forward: () => route.call(path, bytes, call) };
       if (!(bytes instanceof Uint8Array)) return routed.forward();
       if (path.endsWith('/ListMessages')) return explainEmptyWait(routed, tryDecode(ListMessagesRequest, bytes));
+      if (path.endsWith('/WatchRumors')) return explainStalledWatch(routed, tryDecode(WatchRumorsRequest, bytes));
       if (path.endsWith('/SendMessage')) return recordMessage(routed, tryDecode(SendMessageRequest, bytes));
       if (path.endsWith('/DownloadFile')) return recordDownload(routed, tryDecode(DownloadFileRequest, bytes));
       return routed.forward();
@@ -240,17 +244,36 @@ function tryDecode<T>(type: { decode(bytes: Uint8Array): T }, bytes: Uint8Array)
   }
 }
 
+/** Returns a predicate for the private messages that a reader of `node` with `filter` would receive. */
+function toPrivateMessagePredicate(node: string | undefined, filter: MessageFilter | undefined) {
+  const { origin = '', conversation = '', topic = '', kind = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
+  const acceptsPrivate = kind === MessageKind.MESSAGE_KIND_UNSPECIFIED || kind === MessageKind.MESSAGE_KIND_PRIVATE;
+  return (message: TracedMessage): boolean =>
+    acceptsPrivate &&
+    topic === '' &&
+    (node === undefined || message.destination === node) &&
+    (origin === '' || message.origin === origin) &&
+    (conversation === '' || message.origin === conversation || message.destination === conversation);
+}
+
+function explainStalledWatch({ hosted, node, call, forward }: RoutedCall, request: WatchRumorsRequest | undefined) {
+  if (request === undefined || !hosted.engine.time.isVirtual) return forward();
+  const isAwaited = toPrivateMessagePredicate(node, request.filter);
+  return reportStalls(hosted, request, forward(), async () => {
+    const pending = findUndeliveredMessages(hosted, call, isAwaited, MAX_LISTED).find(
+      ({ status }) => status === api.DeliveryStatus.DELIVERY_STATUS_IN_FLIGHT,
+    );
+    if (pending === undefined) return findPendingRumor(hosted, node, request.filter, call);
+    return `a private message from ${pending.origin} is on its way to ${pending.destination}`;
+  });
+}
+
 async function* explainEmptyWait(
   { hosted, node, call, forward }: RoutedCall,
   request: ListMessagesRequest | undefined,
 ) {
-  const { origin = '', conversation = '', kind = MessageKind.MESSAGE_KIND_UNSPECIFIED } = request?.filter ?? {};
-  const acceptsPrivate = kind === MessageKind.MESSAGE_KIND_UNSPECIFIED || kind === MessageKind.MESSAGE_KIND_PRIVATE;
-  if (request?.waitTimeout === undefined || !acceptsPrivate) return yield* forward();
-  const isAwaited = (message: TracedMessage) =>
-    (node === undefined || message.destination === node) &&
-    (origin === '' || message.origin === origin) &&
-    (conversation === '' || message.origin === conversation || message.destination === conversation);
+  if (request?.waitTimeout === undefined) return yield* forward();
+  const isAwaited = toPrivateMessagePredicate(node, request.filter);
   for await (const bytes of forward()) {
     const page = hosted.tracer.messages.length === 0 ? undefined : ListMessagesResponse.decode(bytes);
     if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '') yield bytes;

@@ -1,0 +1,89 @@
+// Reports watches that wait for virtual time that no client is advancing.
+//
+// WatchRumors never advances the clock of an emulated network. If a client only reads the stream, a message that is on
+// its way never arrives. The server describes such a message in the stream's heartbeats, so that the client can fail
+// instead of hanging.
+
+import { type CallContext, Metadata } from 'nice-grpc-common';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { createServiceClient } from '../../api/rpc-method.js';
+import * as api from '../../gen/peerster/v1/node.js';
+import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
+import { splitOrigin } from '../../text/origin.js';
+import { type DeliveryObstacle, DeliveryObstacleFinder, findMissingRumors } from '../checker/missing-rumors.js';
+import type { HostedNetwork } from './hosted-network.js';
+
+/** First byte of an encoded `progress` response (field 3, length-delimited). Other responses are not decoded. */
+const PROGRESS_TAG = 0x1a;
+/** Minimum interval between checks if the request has no `progress_interval`, in milliseconds of real time. */
+const DEFAULT_CHECK_INTERVAL_MS = 5_000;
+/** Maximum number of missing ranges of rumors to examine in one check. */
+const MAX_EXAMINED_RANGES = 100_000;
+/** The obstacles that the passage of time removes. */
+const TEMPORARY_OBSTACLES: readonly DeliveryObstacle['kind'][] = ['waiting', 'in-flight', 'packet-loss'];
+
+/**
+ * Forwards the responses of a watch and adds the pending message, if any, to its heartbeats.
+ *
+ * @param findPending - Describes a message that is on its way to the watch, or returns undefined.
+ */
+export async function* reportStalls(
+  { engine }: HostedNetwork,
+  { progressInterval }: api.WatchRumorsRequest,
+  responses: AsyncIterable<Uint8Array>,
+  findPending: () => Promise<string | undefined>,
+): AsyncGenerator<Uint8Array> {
+  // A watch of all nodes forwards one heartbeat per node and interval, and checking one of them is enough.
+  const checkIntervalMs = fromDuration(progressInterval) / 2 || DEFAULT_CHECK_INTERVAL_MS;
+  let checkedAt = Number.NEGATIVE_INFINITY;
+  let stall: { readonly virtualTime: number; readonly startedAt: number } | undefined;
+  for await (const bytes of responses) {
+    if (bytes[0] !== PROGRESS_TAG || SYSTEM_CLOCK.now() - checkedAt < checkIntervalMs) {
+      yield bytes;
+      continue;
+    }
+    checkedAt = SYSTEM_CLOCK.now();
+    const pendingMessage = await findPending();
+    if (pendingMessage === undefined) {
+      stall = undefined;
+      yield bytes;
+      continue;
+    }
+    if (stall?.virtualTime !== engine.time.now) stall = { virtualTime: engine.time.now, startedAt: checkedAt };
+    const value = { pendingMessage, stallDuration: toDuration(Math.ceil(checkedAt - stall.startedAt)) };
+    const { resumeToken } = api.WatchRumorsResponse.decode(bytes);
+    yield api.WatchRumorsResponse.encode({ event: { $case: 'progress', value }, resumeToken }).finish();
+  }
+}
+
+/**
+ * Describes a rumor that matches `filter` and that `node` would receive if virtual time advanced. If `node` is
+ * undefined, any node counts. Returns undefined if there is no such rumor.
+ */
+export async function findPendingRumor(
+  { engine, network, nodeRoutes }: HostedNetwork,
+  node: string | undefined,
+  filter: api.MessageFilter | undefined,
+  call: CallContext,
+): Promise<string | undefined> {
+  const { MESSAGE_KIND_RUMOR: rumorKind } = api.MessageKind;
+  if (filter?.conversation || (filter?.kind || rumorKind) !== rumorKind) return undefined;
+  const obstacles = new DeliveryObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
+  for (const missing of findMissingRumors(network, MAX_EXAMINED_RANGES).missing) {
+    const receiver = engine.names[missing.node];
+    const { origin } = splitOrigin(missing.origin);
+    if ((node ?? receiver) !== receiver || (filter?.origin || origin) !== origin) continue;
+    if (!obstacles.find(missing).some(({ kind }) => TEMPORARY_OBSTACLES.includes(kind))) continue;
+    // Only a node that has the rumors can tell whether one of them matches the filter. Use separate headers and
+    // trailers, so that this internal call does not affect the client's response.
+    const internalCall = { ...call, header: Metadata(), trailer: Metadata() };
+    const replica = createServiceClient(api.NodeServiceDefinition, (path, requests) =>
+      nodeRoutes.to(obstacles.holders(missing)[0] as number).call(path, requests, internalCall),
+    ) as api.NodeServiceClient;
+    const request = { filter: { ...filter, origin, kind: rumorKind }, newestFirst: true, pageSize: 1 };
+    // The call fails if the replica has stopped in the meantime.
+    const id = (await replica.listMessages(request).catch(() => undefined))?.messages[0]?.id ?? 0;
+    if (id >= missing.first) return `rumor ${id} from ${origin} is on its way to ${receiver}`;
+  }
+  return undefined;
+}
