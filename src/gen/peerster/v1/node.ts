@@ -1190,14 +1190,7 @@ export interface WatchRumorsRequest {
    * Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
    * minimum is 100 ms.
    */
-  progressInterval:
-    | Duration
-    | undefined;
-  /**
-   * Optional. If true, the virtual time of an emulated network advances while this stream waits for messages, up to one
-   * minute past the last message. Has no effect on nodes that run in real time.
-   */
-  advanceTime: boolean;
+  progressInterval: Duration | undefined;
 }
 
 /** Response message for NodeService.WatchRumors. */
@@ -1230,7 +1223,7 @@ export interface Subscribed {
   logReset: boolean;
   /**
    * True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
-   * example AwaitRumors, ListMessages with `wait_timeout`, or WatchRumors with `advance_time`.
+   * example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
    */
   virtualTime: boolean;
 }
@@ -1246,6 +1239,16 @@ export interface MessageBatch {
 
 /** A heartbeat that WatchRumors sends while the stream is idle. */
 export interface WatchProgress {
+  /**
+   * A description of a matching message that would arrive if virtual time advanced. Set only in an emulated network,
+   * and only if no fault blocks the message.
+   */
+  pendingMessage: string;
+  /**
+   * The real time for which the heartbeats of this stream have reported a pending message without any change in virtual
+   * time. A growing value indicates that no client is advancing the clock.
+   */
+  stallDuration: Duration | undefined;
 }
 
 /** Request message for NodeService.AddPeer. */
@@ -5101,7 +5104,7 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
 };
 
 function createBaseWatchRumorsRequest(): WatchRumorsRequest {
-  return { resumeToken: "", fromBeginning: false, filter: undefined, progressInterval: undefined, advanceTime: false };
+  return { resumeToken: "", fromBeginning: false, filter: undefined, progressInterval: undefined };
 }
 
 export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
@@ -5117,9 +5120,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     }
     if (message.progressInterval !== undefined) {
       Duration.encode(message.progressInterval, writer.uint32(34).fork()).join();
-    }
-    if (message.advanceTime !== false) {
-      writer.uint32(40).bool(message.advanceTime);
     }
     return writer;
   },
@@ -5169,14 +5169,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
             message.progressInterval = Duration.decode(reader, reader.uint32());
             continue;
           }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.advanceTime = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5207,11 +5199,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
         : isSet(object.progress_interval)
         ? Duration.fromJSON(object.progress_interval)
         : undefined,
-      advanceTime: isSet(object.advanceTime)
-        ? globalThis.Boolean(object.advanceTime)
-        : isSet(object.advance_time)
-        ? globalThis.Boolean(object.advance_time)
-        : false,
     };
   },
 
@@ -5229,9 +5216,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.progressInterval !== undefined) {
       obj.progressInterval = Duration.toJSON(message.progressInterval);
     }
-    if (message.advanceTime !== false) {
-      obj.advanceTime = message.advanceTime;
-    }
     return obj;
   },
 
@@ -5248,7 +5232,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     message.progressInterval = (object.progressInterval !== undefined && object.progressInterval !== null)
       ? Duration.fromPartial(object.progressInterval)
       : undefined;
-    message.advanceTime = object.advanceTime ?? false;
     return message;
   },
 };
@@ -5560,11 +5543,17 @@ export const MessageBatch: MessageFns<MessageBatch> = {
 };
 
 function createBaseWatchProgress(): WatchProgress {
-  return {};
+  return { pendingMessage: "", stallDuration: undefined };
 }
 
 export const WatchProgress: MessageFns<WatchProgress> = {
-  encode(_: WatchProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: WatchProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pendingMessage !== "") {
+      writer.uint32(10).string(message.pendingMessage);
+    }
+    if (message.stallDuration !== undefined) {
+      Duration.encode(message.stallDuration, writer.uint32(18).fork()).join();
+    }
     return writer;
   },
 
@@ -5581,6 +5570,22 @@ export const WatchProgress: MessageFns<WatchProgress> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.pendingMessage = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.stallDuration = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5593,20 +5598,41 @@ export const WatchProgress: MessageFns<WatchProgress> = {
     }
   },
 
-  fromJSON(_: any): WatchProgress {
-    return {};
+  fromJSON(object: any): WatchProgress {
+    return {
+      pendingMessage: isSet(object.pendingMessage)
+        ? globalThis.String(object.pendingMessage)
+        : isSet(object.pending_message)
+        ? globalThis.String(object.pending_message)
+        : "",
+      stallDuration: isSet(object.stallDuration)
+        ? Duration.fromJSON(object.stallDuration)
+        : isSet(object.stall_duration)
+        ? Duration.fromJSON(object.stall_duration)
+        : undefined,
+    };
   },
 
-  toJSON(_: WatchProgress): unknown {
+  toJSON(message: WatchProgress): unknown {
     const obj: any = {};
+    if (message.pendingMessage !== "") {
+      obj.pendingMessage = message.pendingMessage;
+    }
+    if (message.stallDuration !== undefined) {
+      obj.stallDuration = Duration.toJSON(message.stallDuration);
+    }
     return obj;
   },
 
   create(base?: DeepPartial<WatchProgress>): WatchProgress {
     return WatchProgress.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<WatchProgress>): WatchProgress {
+  fromPartial(object: DeepPartial<WatchProgress>): WatchProgress {
     const message = createBaseWatchProgress();
+    message.pendingMessage = object.pendingMessage ?? "";
+    message.stallDuration = (object.stallDuration !== undefined && object.stallDuration !== null)
+      ? Duration.fromPartial(object.stallDuration)
+      : undefined;
     return message;
   },
 };

@@ -1337,7 +1337,6 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     FROM_BEGINNING_FIELD_NUMBER: builtins.int
     FILTER_FIELD_NUMBER: builtins.int
     PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
-    ADVANCE_TIME_FIELD_NUMBER: builtins.int
     resume_token: builtins.str
     """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
@@ -1345,10 +1344,6 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     from_beginning: builtins.bool
     """Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
     messages. Ignored if `resume_token` is set.
-    """
-    advance_time: builtins.bool
-    """Optional. If true, the virtual time of an emulated network advances while this stream waits for messages, up to one
-    minute past the last message. Has no effect on nodes that run in real time.
     """
     @property
     def filter(self) -> global___MessageFilter:
@@ -1367,10 +1362,9 @@ class WatchRumorsRequest(google.protobuf.message.Message):
         from_beginning: builtins.bool = ...,
         filter: global___MessageFilter | None = ...,
         progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
-        advance_time: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["filter", b"filter", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["advance_time", b"advance_time", "filter", b"filter", "from_beginning", b"from_beginning", "progress_interval", b"progress_interval", "resume_token", b"resume_token"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["filter", b"filter", "from_beginning", b"from_beginning", "progress_interval", b"progress_interval", "resume_token", b"resume_token"]) -> None: ...
 
 global___WatchRumorsRequest = WatchRumorsRequest
 
@@ -1428,7 +1422,7 @@ class Subscribed(google.protobuf.message.Message):
     """
     virtual_time: builtins.bool
     """True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
-    example AwaitRumors, ListMessages with `wait_timeout`, or WatchRumors with `advance_time`.
+    example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
     """
     def __init__(
         self,
@@ -1468,9 +1462,26 @@ class WatchProgress(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
+    PENDING_MESSAGE_FIELD_NUMBER: builtins.int
+    STALL_DURATION_FIELD_NUMBER: builtins.int
+    pending_message: builtins.str
+    """A description of a matching message that would arrive if virtual time advanced. Set only in an emulated network,
+    and only if no fault blocks the message.
+    """
+    @property
+    def stall_duration(self) -> google.protobuf.duration_pb2.Duration:
+        """The real time for which the heartbeats of this stream have reported a pending message without any change in virtual
+        time. A growing value indicates that no client is advancing the clock.
+        """
+
     def __init__(
         self,
+        *,
+        pending_message: builtins.str = ...,
+        stall_duration: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
+    def HasField(self, field_name: typing.Literal["stall_duration", b"stall_duration"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["pending_message", b"pending_message", "stall_duration", b"stall_duration"]) -> None: ...
 
 global___WatchProgress = WatchProgress
 
