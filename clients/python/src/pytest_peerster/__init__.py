@@ -29,7 +29,7 @@ _STARTED = pytest.StashKey["list[Node | Network]"]()
 _SEED = pytest.StashKey[int]()
 _SHARED_SEED = "peerster_seed"
 _DEFAULT_TIMEOUT_SECONDS = 60.0
-"""Default watch timeout, so that a test that waits for a missing message fails instead of hanging."""
+"""Default timeout of foreground waits, so that a test that waits for a missing message fails instead of hanging."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import threading
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, cast
 
@@ -50,6 +51,15 @@ def node_stub(channel: Channel) -> NodeStub:
 
 def network_stub(channel: Channel) -> NetworkStub:
     return cast("NetworkStub", NetworkServiceStub(channel))
+
+
+BACKGROUND_HINT = "loop over the watch, or pass advance_time=False"
+FOREGROUND_HINT = "call anext(watch), or pass advance_time=True"
+
+
+def is_foreground(is_loop: bool, owner: threading.Thread) -> bool:
+    """Returns whether a read from a watch is a foreground wait. Under asyncio, a loop is a background reader."""
+    return not is_loop
 
 
 def call_if_sync(function: Callable[[], object]) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import warnings
 from collections import Counter
+import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
@@ -78,7 +79,7 @@ class Network:
         seed: Seed of the network. None if the client was created with ``Network(address, name)``.
         existed: True if ``open`` found an existing network instead of creating one.
         notes: Warnings about input that the server ignored or assumed when it created the network.
-        default_timeout: Timeout for ``watch`` calls that do not specify one. Nodes inherit it on first access.
+        default_timeout: Default timeout for foreground waits on a watch. Nodes inherit it on first access.
     """
 
     seed: int | None = None
@@ -117,6 +118,7 @@ class Network:
         self._metadata: Metadata = build_metadata(self._credentials.token, network=name)
         self._channel = channel or open_channel(address, self._credentials)
         self._rpc = network_stub(self._channel)
+        self._owner = threading.current_thread()
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
         self._has_node_list = False
@@ -345,6 +347,7 @@ class Network:
                 self.address, node=name, network=self.name, token=self._credentials.token, channel=self._channel
             )
             node._owns_channel = False
+            node._owner = self._owner
             node._gossip_address = self._gossip_addresses.get(name, "")
             node.default_timeout = self.default_timeout
             self._clients[name] = node
@@ -668,7 +671,7 @@ class Network:
         kind: MessageKind | str | None = None,
         topic: str = "",
         timeout: Seconds | None = None,
-        advance_time: bool = True,
+        advance_time: bool | None = None,
     ) -> Watch:
         """Subscribes to the messages that all nodes accept. The arguments and errors are those of ``Node.watch``.
 

@@ -47,6 +47,15 @@ def run_blocking(function: Callable[[], Out]) -> Out:
     return function()
 
 
+BACKGROUND_HINT = "read on another thread than the one that created the client, or pass advance_time=False"
+FOREGROUND_HINT = "read on the thread that created the client, or pass advance_time=True"
+
+
+def is_foreground(is_loop: bool, owner: threading.Thread) -> bool:
+    """Returns whether a read from a watch is a foreground wait, which is a read on the client's own thread."""
+    return threading.current_thread() is owner
+
+
 def call_if_sync(function: Callable[[], object]) -> None:
     """Calls a function that makes an RPC on behalf of a property. The asyncio client skips the call."""
     function()

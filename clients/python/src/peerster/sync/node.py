@@ -11,6 +11,7 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 from __future__ import annotations
 
 import os
+import threading
 from collections.abc import Iterator, Iterable, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
@@ -33,7 +34,7 @@ from peerster.sync._start import start_program, wait_until_ready
 from peerster.sync.download import Download
 from peerster.sync.events import EventStream
 from peerster.sync.search import Search
-from peerster.sync.watch import MemberWatch, Watch
+from peerster.sync.watch import MemberWatch, WaitOptions, Watch
 from peerster.enums import EventKind, MemberState, MessageKind, StrategyName
 from peerster.errors import PeersterError, client_closed
 from peerster.v1 import node_pb2 as pb
@@ -62,7 +63,7 @@ class Node:
     Attributes:
         address: Address of the gRPC server that serves this node's API. See also ``gossip_address``.
         process: The node's process if ``Node.start`` started it, otherwise None.
-        default_timeout: Timeout for ``watch`` and ``watch_members`` calls that do not specify one.
+        default_timeout: Timeout for foreground waits on a watch that has no timeout of its own. See ``watch``.
     """
 
     default_timeout: Seconds | None = None
@@ -104,6 +105,7 @@ class Node:
         self._metadata: Metadata = build_metadata(credentials.token, node, network)
         self._channel = channel or open_channel(address, credentials)
         self._owns_channel = True
+        self._owner = threading.current_thread()
         self._closed = False
         self._rpc = node_stub(self._channel)
 
@@ -349,12 +351,17 @@ class Node:
         conversation: NodeRef = "",
         topic: str = "",
         timeout: Seconds | None = None,
-        advance_time: bool = True,
+        advance_time: bool | None = None,
     ) -> Watch:
         """Subscribes to the messages that the node accepts.
 
         The subscription is active when this method returns. The watch yields each message once, in log order, and
         resumes automatically after a lost connection or a restart of the node.
+
+        A foreground wait runs an emulated network until the next message arrives. A background reader never advances
+        virtual time and has no default timeout. In the synchronous client, reads on the thread that created the client
+        are foreground waits, and other threads are background readers. Under asyncio, a request for the next message
+        is a foreground wait, and a loop over the watch is a background reader.
 
         Args:
             resume_token: Starts after the message with this token. By default, the watch yields only new messages.
@@ -363,10 +370,12 @@ class Node:
             kind: Includes only messages of this kind.
             conversation: Includes only private messages to or from this node.
             topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
-            timeout: Maximum time to wait for each message, in seconds. Defaults to ``default_timeout``. If neither is
-                set, the limit is 60 seconds of virtual time on an emulated network, and there is no limit otherwise.
-            advance_time: If true, an emulated network runs while the watch waits, and ``timeout`` is virtual time.
-                If false, or while the node is down, ``timeout`` is real time.
+            timeout: Maximum time to wait for each message, in seconds. A foreground wait measures network time, and
+                defaults to ``default_timeout`` or else to 60 seconds on an emulated network. A background reader, or
+                any reader while the node is down, measures real time.
+            advance_time: True makes every read a foreground wait, and False makes every read a background read. If
+                None, a background reader raises TIMED_OUT after about 20 seconds in which a message is on its way but
+                no call advances virtual time.
 
         Raises:
             PeersterError: RESUME_TOKEN_EXPIRED if the log no longer contains the messages after ``resume_token``.
@@ -378,8 +387,8 @@ class Node:
                 assert (next(watch)).text == "hello"
         """
         state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
-        timeout = self.default_timeout if timeout is None else timeout
-        return Watch(self._name or self.address, self._rpc, self._metadata, state, timeout, advance_time)._open()
+        options = WaitOptions(timeout, self.default_timeout, advance_time, self._owner)
+        return Watch(self._name or self.address, self._rpc, self._metadata, state, options)._open()
 
     def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
@@ -489,7 +498,7 @@ class Node:
         responses = pages(self._rpc.ListMembers, request, self._metadata)
         return [convert(models.Member, member) for page in responses for member in page.members]
 
-    def watch_members(self, *, timeout: Seconds | None = None, advance_time: bool = True) -> MemberWatch:
+    def watch_members(self, *, timeout: Seconds | None = None, advance_time: bool | None = None) -> MemberWatch:
         """Subscribes to the members of the node's cluster.
 
         The subscription is active when this method returns. The watch yields a snapshot and then each change with its
@@ -497,20 +506,20 @@ class Node:
 
         Args:
             timeout: Maximum time to wait for each change, in seconds. The default is the same as for ``watch``.
-            advance_time: If true, an emulated network runs while the watch waits, and ``timeout`` is virtual time.
-                If false, or while the node is down, ``timeout`` is real time.
+            advance_time: True makes every read a foreground wait, and False makes every read a background read. See
+                ``watch`` for the default.
 
         Raises:
             PeersterError: INVALID_STATE if the node runs without membership.
 
         Example:
             with node.watch_members() as watch:
-                for update in watch:
-                    if isinstance(update, MemberChange):
-                        print(update.member.name, update.reason)
+                snapshot = next(watch)
+                other.shutdown()
+                change = next(watch)
         """
-        timeout = self.default_timeout if timeout is None else timeout
-        return MemberWatch(self._name or self.address, self._rpc, self._metadata, timeout, advance_time)._open()
+        options = WaitOptions(timeout, self.default_timeout, advance_time, self._owner)
+        return MemberWatch(self._name or self.address, self._rpc, self._metadata, options)._open()
 
     def join(self, *seeds: Node | str, timeout: Seconds | None = None) -> list[str]:
         """Joins the node to a cluster through any of its members, and waits until one of them has responded.

@@ -3,22 +3,29 @@
 
 A watch is subscribed, reconnecting or closed. After a transient error, it resubscribes with exponential backoff. A
 message watch continues from its last resume token, which ``ResumeState`` tracks. A member watch starts with a snapshot.
+
+Each read is a foreground wait, which advances an emulated network, or a background read, which never does. See "Watches
+and virtual time" in clients/README.md.
 """
 
 from __future__ import annotations
 
+import threading
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
+from dataclasses import dataclass
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+import grpc
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration
 from peerster._responses import convert
 from peerster._resume import Backoff, ResumeState
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Stream, call
-from peerster.sync._grpc import NodeStub, sleep
+from peerster.sync._grpc import BACKGROUND_HINT, FOREGROUND_HINT, NodeStub, is_foreground, sleep
 from peerster.errors import PeersterError, timed_out
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
@@ -27,7 +34,12 @@ if TYPE_CHECKING:
     from peerster.sync._grpc import UnaryStreamMultiCallable
 
 DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
-"""Virtual time for which an emulated network runs while a watch without a timeout waits for a message."""
+"""Virtual time for which an emulated network runs during a foreground wait without a timeout."""
+
+STALL_TIMEOUT_SECONDS = 20.0
+"""Real time after which a background reader fails if its next message needs a virtual clock that is not advancing."""
+
+HEARTBEATS_PER_STALL_TIMEOUT = 4
 
 RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
 """Timeout for one attempt to resubscribe. gRPC can leave a call pending forever if the server exits at that moment."""
@@ -40,17 +52,46 @@ _Response = TypeVar("_Response")
 _Self = TypeVar("_Self", bound="_ReconnectingWatch[Any, Any]")
 
 
+def _timeout_error(message: str) -> PeersterError:
+    return PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
+
+
+def _virtual_timeout_error(seconds: float, explanation: str = "") -> PeersterError:
+    return _timeout_error(
+        f"nothing was received within {seconds:g} s of virtual time{explanation and f': {explanation}'}\n"
+        f"To read in the background without advancing virtual time, {BACKGROUND_HINT}"
+    )
+
+
+@dataclass(frozen=True)
+class WaitOptions:
+    """The settings that determine how a watch waits. See ``Node.watch``."""
+
+    timeout: Seconds | None
+    default_timeout: Seconds | None
+    advance_time: bool | None
+    owner: threading.Thread
+    """The thread that created the client."""
+
+
+class _Loop(Iterator[_Item]):
+    """The iterator of a loop over a watch."""
+
+    def __init__(self, watch: _ReconnectingWatch[_Item, Any]) -> None:
+        self._watch = watch
+
+    def __next__(self) -> _Item:
+        return self._watch._next(is_loop=True)
+
+
 class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
     """The iteration, timeouts and reconnection that all watches have in common."""
 
-    def __init__(
-        self, target: str, stub: NodeStub, metadata: Metadata, timeout: Seconds | None, advance_time: bool
-    ) -> None:
+    def __init__(self, target: str, stub: NodeStub, metadata: Metadata, options: WaitOptions) -> None:
         self._target = target
         self._rpc = stub
         self._metadata = metadata
-        self._timeout = timeout
-        self._advance_time = advance_time
+        self._options = options
         self._virtual = False
         self._responses: Stream[_Response] | None = None
         self._subscribed = False
@@ -79,12 +120,22 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
     ) -> None:
         self.close()
 
+    def __iter__(self) -> Iterator[_Item]:
+        return _Loop(self)
+
     def __next__(self) -> _Item:
-        deadline = Deadline(self._timeout)
+        return self._next(is_loop=False)
+
+    def _next(self, is_loop: bool) -> _Item:
+        options = self._options
+        foreground = is_foreground(is_loop, options.owner) if options.advance_time is None else options.advance_time
+        deadline = Deadline(options.default_timeout if foreground and options.timeout is None else options.timeout)
+        stall_deadline = Deadline(STALL_TIMEOUT_SECONDS if not foreground and options.advance_time is None else None)
         while not self._buffer:
-            # While subscribed to an emulated node, the server enforces the timeout in virtual time.
-            is_virtual_wait = self._virtual and self._subscribed
-            self._read(Deadline(None) if is_virtual_wait else deadline)
+            response = self._read(deadline, foreground)
+            # A heartbeat that was queued before this read began may describe a stall that has ended.
+            if response is not None and stall_deadline.remaining() == 0:
+                self._check_stall(response)
         self._backoff.reset()
         return self._buffer.popleft()
 
@@ -99,30 +150,38 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
         """Replaces the current stream, if any, with a new subscription."""
 
     @abstractmethod
-    def _advance(self, timeout: Seconds) -> None:
+    def _advance(self, timeout: float) -> None:
         """Runs the emulated network until the stream has an item to deliver, or raises TIMED_OUT."""
 
     @abstractmethod
-    def _receive(self, responses: Stream[_Response], deadline: Deadline) -> None:
-        """Reads one response and adds its items to the buffer."""
+    def _receive(self, responses: Stream[_Response], deadline: Deadline) -> _Response:
+        """Reads one response, adds its items to the buffer and returns the response."""
 
-    def _read(self, deadline: Deadline) -> None:
-        """Reads one response, or makes one attempt to reconnect."""
+    def _check_stall(self, response: _Response) -> None:
+        """Raises TIMED_OUT if the response shows that the next item requires virtual time to advance."""
+
+    def _read(self, deadline: Deadline, foreground: bool) -> _Response | None:
+        """Reads one response, or makes one attempt to reconnect and returns None."""
         try:
             if self._responses is None or not self._subscribed:
                 self._resubscribe(deadline)
-                return
-            if self._virtual:
-                self._advance(DEFAULT_VIRTUAL_TIMEOUT_SECONDS if self._timeout is None else self._timeout)
-            self._receive(self._responses, deadline)
-            return
+                return None
+            if self._virtual and foreground:
+                self._advance(DEFAULT_VIRTUAL_TIMEOUT_SECONDS if deadline.seconds is None else deadline.seconds)
+                deadline = Deadline(None)  # The server has enforced the timeout in virtual time.
+            return self._receive(self._responses, deadline)
         except (PeersterError, StopIteration) as error:
             if self._closed:
                 raise StopIteration from None
+            if isinstance(error, PeersterError) and error.reason == "TIMED_OUT":
+                if self._virtual and self._subscribed and not foreground:
+                    hint = f"a background reader does not advance virtual time; to advance it, {FOREGROUND_HINT}"
+                    raise timed_out(deadline, hint) from None
             if isinstance(error, PeersterError) and not error.is_transient:
                 raise
         self._subscribed = False
         sleep(deadline.clamp(self._backoff.next_delay()))
+        return None
 
     def _resubscribe(self, deadline: Deadline) -> None:
         """Makes one attempt to subscribe. The caller retries if the watch is still not subscribed."""
@@ -151,7 +210,7 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
 
     If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. In a network, the
     error explains why matching private messages have not arrived. The watch remains usable and no message is lost.
-    By default, an emulated network runs only until the next message arrives.
+    A foreground wait runs an emulated network only until the next message arrives. See ``Node.watch``.
 
     Call ``close``, or use the watch as a context manager, to cancel the subscription.
     """
@@ -162,18 +221,28 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         stub: NodeStub,
         metadata: Metadata,
         resume: ResumeState,
-        timeout: Seconds | None,
-        advance_time: bool,
+        options: WaitOptions,
     ) -> None:
-        super().__init__(target, stub, metadata, timeout, advance_time)
+        super().__init__(target, stub, metadata, options)
         self._resume = resume
+        resume.request.progress_interval.CopyFrom(duration(STALL_TIMEOUT_SECONDS / HEARTBEATS_PER_STALL_TIMEOUT))
         self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
 
-    def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> None:
-        messages = self._resume.read(self._read_response(responses, deadline))
+    def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> pb.WatchRumorsResponse:
+        response = self._read_response(responses, deadline)
+        messages = self._resume.read(response)
         self._buffer.extend(convert(Message, message) for message in messages)
+        return response
 
-    def _advance(self, timeout: Seconds) -> None:
+    def _check_stall(self, response: pb.WatchRumorsResponse) -> None:
+        if response.progress.stall_duration.ToTimedelta().total_seconds() >= STALL_TIMEOUT_SECONDS:
+            raise _timeout_error(
+                f"virtual time has not advanced for {STALL_TIMEOUT_SECONDS:g} s although "
+                f"{response.progress.pending_message}. A background reader does not advance virtual time. To advance "
+                f"it, {FOREGROUND_HINT}. To keep waiting for other calls to advance it, pass advance_time=False"
+            )
+
+    def _advance(self, timeout: float) -> None:
         start = self._resume.request
         request = pb.ListMessagesRequest(
             page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(timeout)
@@ -185,7 +254,7 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
                 return
             raise
         if not page.messages and not page.next_page_token:
-            raise timed_out(Deadline(timeout), page.explanation)
+            raise _virtual_timeout_error(timeout, page.explanation)
 
     def _read_response(
         self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline
@@ -208,7 +277,7 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
 
     def _subscribe(self, deadline: Deadline) -> None:
         first = self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
-        self._virtual = first.subscribed.virtual_time and self._advance_time
+        self._virtual = first.subscribed.virtual_time
         self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
         self._resume.begin(first.subscribed.log_reset, self._initial_vector())
         self._resume.read(first)
@@ -236,17 +305,19 @@ class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMemb
 
     def _subscribe(self, deadline: Deadline) -> None:
         first = self._replace_stream(self._rpc.WatchMembers, pb.WatchMembersRequest(), deadline)
-        self._virtual = first.virtual_time and self._advance_time
+        self._virtual = first.virtual_time
         self._accept(first)
         self._subscribed = True
 
-    def _advance(self, timeout: Seconds) -> None:
+    def _advance(self, timeout: float) -> None:
         request = pb.ListMembersRequest(page_size=1, revision=self._revision, wait_timeout=duration(timeout))
         if (call(self._rpc.ListMembers, request, self._metadata, None)).revision == self._revision:
-            raise timed_out(Deadline(timeout))
+            raise _virtual_timeout_error(timeout)
 
-    def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> None:
-        self._accept(responses.read(deadline))
+    def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> pb.WatchMembersResponse:
+        response = responses.read(deadline)
+        self._accept(response)
+        return response
 
     def _accept(self, response: pb.WatchMembersResponse) -> None:
         self._revision = response.revision
