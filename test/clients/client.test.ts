@@ -110,7 +110,7 @@ describe('Network and Node', () => {
     const inbox = await network.node('n2').subscribe({ timeout: 3_000 });
     await expect(inbox.next()).rejects.toMatchObject({
       reason: 'TIMED_OUT',
-      message: 'no message arrived within 3000 ms',
+      message: expect.stringMatching(/^no message arrived within 3000 ms of virtual time\n.*for await/),
     });
     expect(await network.advance(0)).toBe(3_000);
     const crashedInbox = await network.node('n2').subscribe({ timeout: 50 });

@@ -34,4 +34,4 @@ export type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 export { RunResult } from './run-result.js';
 export type { NodeOrName, NodeSelector } from './selection.js';
 export type { VersionVector } from './values.js';
-export type { WatchOptions } from './watch.js';
+export type { StartingWatch, Watch, WatchOptions } from './watch.js';

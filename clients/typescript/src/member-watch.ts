@@ -1,17 +1,21 @@
 // Watches of cluster members on top of the WatchMembers RPC.
 //
 // The watch needs no resume token, because every stream starts with a snapshot. As in watch.ts, the stream never
-// advances an emulated network. A blocking ListMembers call does, and only while the reader waits for an update.
+// advances an emulated network. A blocking ListMembers call does, and only during a foreground wait.
 
 import { type CallOptions, Status } from 'nice-grpc-common';
 import type { Member, MemberChange, MemberSnapshot } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
 import { PeersterError } from './errors.js';
+import { RESUBSCRIBE_TIMEOUT_MS } from './timeouts.js';
 import {
   DEFAULT_VIRTUAL_TIMEOUT_MS,
+  type InternalWatchOptions,
   StreamDeadline,
   type StreamState,
+  Subscription,
+  virtualTimeoutError,
   type WatchOptions,
   withReconnection,
 } from './watch.js';
@@ -25,21 +29,20 @@ export type MemberUpdate =
 export type MemberWatchOptions = Omit<WatchOptions, 'from' | 'resumeToken' | 'filter'>;
 
 /** Implements `Node.watchMembers`. */
-export function watchMemberUpdates(
-  connection: Connection,
-  options: MemberWatchOptions,
-): AsyncGenerator<MemberUpdate, void> {
+export function watchMemberUpdates(connection: Connection, options: MemberWatchOptions): Subscription<MemberUpdate> {
   const state: StreamState = { hasSubscribed: false, isVirtual: false };
-  return withReconnection(() => readUpdates(connection, state, options), state, options, noChangeError);
+  return new Subscription<MemberUpdate>(
+    (each) => withReconnection(() => readUpdates(connection, state, each), state, each, noChangeError),
+    options,
+  );
 }
 
-/** Yields the updates of one WatchMembers stream. */
+/** Yields the updates of one WatchMembers stream, and an error for each wait that times out in network time. */
 async function* readUpdates(
   connection: Connection,
   state: StreamState,
-  options: MemberWatchOptions,
-): AsyncGenerator<MemberUpdate> {
-  const { timeout, advanceTime } = options;
+  options: InternalWatchOptions,
+): AsyncGenerator<MemberUpdate | PeersterError> {
   const deadline = new StreamDeadline(state, options);
   let isFirst = true;
   try {
@@ -52,9 +55,7 @@ async function* readUpdates(
       if (event?.$case === 'snapshot') yield { kind: 'snapshot', ...event.value };
       else if (event?.$case === 'change')
         yield { kind: 'change', ...event.value, member: event.value.member as Member };
-      if (virtualTime && advanceTime !== false)
-        await advanceToChange(connection, revision, timeout, deadline.callOptions);
-      else if (!virtualTime && timeout !== undefined) deadline.failAfter(timeout, noChangeError(timeout));
+      yield* awaitChange(connection, revision, virtualTime, options, deadline);
     }
   } catch (error) {
     throw deadline.explain(error);
@@ -63,18 +64,31 @@ async function* readUpdates(
   }
 }
 
-/** Runs an emulated network until the node's members have changed since `revision`. Throws `TIMED_OUT`. */
-async function advanceToChange(
+/** Prepares to read the change that follows `revision`. Yields an error each time that a wait for it times out. */
+async function* awaitChange(
   connection: Connection,
   revision: string,
-  timeout: number | undefined,
-  options: CallOptions,
-): Promise<void> {
+  isVirtual: boolean,
+  { timeout, reader }: InternalWatchOptions,
+  deadline: StreamDeadline,
+): AsyncGenerator<PeersterError> {
+  if (!isVirtual && timeout === undefined) return;
   const ms = timeout ?? DEFAULT_VIRTUAL_TIMEOUT_MS;
-  const page = await connection.node.listMembers({ pageSize: 1, revision, waitTimeout: toDuration(ms) }, options);
-  if (page.revision === revision) throw noChangeError(ms);
+  for (;;) {
+    if (isVirtual && reader?.isForeground === false) return deadline.limitBackgroundRead(reader, noChangeError);
+    // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
+    if (!isVirtual) deadline.failAfter(ms + RESUBSCRIBE_TIMEOUT_MS, noChangeError(ms));
+    const request = { pageSize: 1, revision, waitTimeout: toDuration(ms) };
+    if ((await connection.node.listMembers(request, deadline.callOptions)).revision !== revision) return;
+    deadline.clear();
+    yield isVirtual ? virtualTimeoutError('no member changed', ms) : noChangeError(ms);
+  }
 }
 
-function noChangeError(timeout: number): PeersterError {
-  return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', `no member changed within ${timeout} ms`);
+function noChangeError(timeout: number, explanation = ''): PeersterError {
+  return new PeersterError(
+    Status.DEADLINE_EXCEEDED,
+    'TIMED_OUT',
+    `no member changed within ${timeout} ms${explanation && `: ${explanation}`}`,
+  );
 }

@@ -29,7 +29,7 @@ import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 import { RunResult } from './run-result.js';
 import { type NodeOrName, type NodeSelector, nameOf, selectNodes } from './selection.js';
 import { fromVersionVector, readAll, toVersionVector, type VersionVector } from './values.js';
-import type { WatchOptions } from './watch.js';
+import type { StartingWatch, WatchOptions } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 const MAX_PAGE_SIZE = 10_000;
@@ -215,7 +215,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * Watches all nodes in one stream. Each message is yielded once for each node that accepts it, with `message.node`
    * set. Pass a message's `resumeToken` to a new watch to continue the combined stream after it. See `Node.watch`.
    */
-  watch(options: WatchOptions = {}): AsyncGenerator<NodeMessage, void> {
+  watch(options: WatchOptions = {}): StartingWatch<NodeMessage> {
     return this.node('*').watch(options);
   }
 

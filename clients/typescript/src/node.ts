@@ -26,7 +26,7 @@ import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFE
 import { type MemberUpdate, type MemberWatchOptions, watchMemberUpdates } from './member-watch.js';
 import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
-import { Subscription, type WatchOptions, watch } from './watch.js';
+import { type StartingWatch, toStartingWatch, type Watch, type WatchOptions, watchMessages } from './watch.js';
 
 /** Options for {@link Node.send}. */
 export interface SendOptions extends CallOptions {
@@ -253,8 +253,9 @@ export class Node implements AsyncDisposable {
    * Yields the node's messages in log order, each exactly once. The watch resumes automatically after a lost
    * connection or a restart of the node.
    *
-   * The watch starts when the iteration starts. To receive a message that you are about to send, use
-   * {@link Node.subscribe} or `from: 'beginning'`.
+   * Await the result to be sure that the watch is subscribed, so that it receives every later message. `next()` is a
+   * foreground wait, which runs an emulated network until a message arrives. A `for await` loop is a background
+   * reader, which never advances virtual time and has no default timeout.
    *
    * @throws {PeersterError} `TIMED_OUT` if no message arrives within the timeout, `RESUME_TOKEN_EXPIRED` if the node
    *   has discarded unread messages, or the connection error if the first attempt fails.
@@ -263,8 +264,10 @@ export class Node implements AsyncDisposable {
    * for await (const { origin, text } of node.watch({ from: 'beginning' })) console.log(origin, text);
    * ```
    */
-  watch(options: WatchOptions = {}): AsyncGenerator<NodeMessage, void> {
-    return withInspect(watch(this.connection, options), () => this.formatWatch());
+  watch(options: WatchOptions = {}): StartingWatch<NodeMessage> {
+    return toStartingWatch(watchMessages(this.connection, options), (each) =>
+      withInspect(each, () => this.formatWatch()),
+    );
   }
 
   /**
@@ -277,8 +280,8 @@ export class Node implements AsyncDisposable {
    * const { value: message } = await inbox.next();
    * ```
    */
-  async subscribe(options: WatchOptions = {}): Promise<AsyncIterableIterator<NodeMessage>> {
-    return withInspect(await Subscription.open(this.connection, options), () => this.formatWatch());
+  async subscribe(options: WatchOptions = {}): Promise<Watch<NodeMessage>> {
+    return await this.watch(options);
   }
 
   /**
@@ -352,7 +355,7 @@ export class Node implements AsyncDisposable {
    * automatically. After a reconnection, or if the reader falls too far behind, it yields a new snapshot that replaces
    * all earlier updates.
    *
-   * The watch starts when the iteration starts, and it is established once the first snapshot has arrived.
+   * Await the result to be sure that the watch is subscribed. Reads treat virtual time as in {@link Node.watch}.
    *
    * @throws {PeersterError} `INVALID_STATE` if the node runs without membership, `TIMED_OUT` if no update arrives
    *   within the timeout, or the connection error if the first attempt fails.
@@ -364,8 +367,10 @@ export class Node implements AsyncDisposable {
    * }
    * ```
    */
-  watchMembers(options: MemberWatchOptions = {}): AsyncGenerator<MemberUpdate, void> {
-    return withInspect(watchMemberUpdates(this.connection, options), () => this.formatWatch());
+  watchMembers(options: MemberWatchOptions = {}): StartingWatch<MemberUpdate> {
+    return toStartingWatch(watchMemberUpdates(this.connection, options), (each) =>
+      withInspect(each, () => this.formatWatch()),
+    );
   }
 
   /**

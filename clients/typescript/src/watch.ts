@@ -5,7 +5,8 @@
 // drops the rumors that the watch has already delivered.
 //
 // In an emulated network, time must advance only while the reader waits for a message, or runs would not be
-// deterministic. The stream itself therefore never advances time; a blocking ListMessages call does.
+// deterministic. The stream itself therefore never advances time; a blocking ListMessages call does, and only
+// during a foreground wait. See "Watches and virtual time" in clients/README.md.
 
 import { type CallOptions, Status } from 'nice-grpc-common';
 import {
@@ -18,10 +19,16 @@ import {
   type WatchRumorsResponse,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
-import { toDuration } from './durations.js';
+import { fromDuration, toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
-import { MAX_BACKOFF_MS, MIN_BACKOFF_MS, RESPONSE_TIMEOUT_MS, RESUBSCRIBE_TIMEOUT_MS } from './timeouts.js';
+import {
+  MAX_BACKOFF_MS,
+  MIN_BACKOFF_MS,
+  RESPONSE_TIMEOUT_MS,
+  RESUBSCRIBE_TIMEOUT_MS,
+  STALL_TIMEOUT_MS,
+} from './timeouts.js';
 
 /** Options for `Node.watch`, `Node.subscribe` and `Network.watch`. */
 export interface WatchOptions {
@@ -34,13 +41,14 @@ export interface WatchOptions {
   /** Aborting this signal ends the watch without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Maximum wait for each message, in milliseconds of network time, after which the watch fails with `TIMED_OUT`.
-   * While the node is down, the wait is measured in real time. Default: 60,000 in an emulated network, otherwise none.
+   * Maximum wait for each message, in milliseconds, after which the read fails with `TIMED_OUT` and the watch remains
+   * usable. `next()` measures network time. A loop, or any read while the node is down, measures real time. Default:
+   * 60,000 for `next()` in an emulated network, otherwise none.
    */
   readonly timeout?: number | undefined;
   /**
-   * Whether an emulated network advances while the watch waits. If false, the network advances only during other calls
-   * and `timeout` does not apply to it. Default: true.
+   * Whether reads advance an emulated network. By default, `next()` does and a `for await` loop does not, and a loop
+   * fails with `TIMED_OUT` after about 20 seconds in which a message is on its way but no call advances virtual time.
    */
   readonly advanceTime?: boolean | undefined;
   /** Called when the watch is established, and again after each reconnection. */
@@ -49,20 +57,44 @@ export interface WatchOptions {
   readonly onDisconnected?: ((error: PeersterError) => void) | undefined;
 }
 
-interface InternalWatchOptions extends WatchOptions {
-  /** Resolves when the caller first asks for a message. An emulated network does not advance before that. */
-  readonly readStarted?: Promise<void> | undefined;
+/** The read that is in progress. A `Subscription` updates this state, and its streams consult it before they wait. */
+export interface Reader {
+  /** Resolves when the caller first asks for an item. An emulated network does not advance before that. */
+  readonly started: Promise<void>;
+  /** Whether the read is a foreground wait, which advances an emulated network. */
+  isForeground: boolean;
+  /** Start of the read, from `performance.now()`. */
+  startedAt: number;
 }
 
+export interface InternalWatchOptions extends WatchOptions {
+  /** Default: every read is a foreground wait. */
+  readonly reader?: Reader | undefined;
+  /** Default: `STALL_TIMEOUT_MS`. */
+  readonly stallTimeout?: number | undefined;
+}
+
+const HEARTBEATS_PER_STALL_TIMEOUT = 4;
+const FOREGROUND_HINT =
+  'A loop over a watch does not advance virtual time. To advance it, call watch.next() or set advanceTime: true';
 /** Longest delay that `setTimeout` supports. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-/** Virtual time for which an emulated network runs while a watch without a timeout waits. */
+/** Virtual time for which an emulated network runs during a foreground wait without a timeout. */
 export const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
 
-/** Implements `Node.watch`. */
-export function watch(connection: Connection, options: InternalWatchOptions = {}): AsyncGenerator<NodeMessage, void> {
-  const state = new WatchState(options);
+/** Yields a node's messages. Another call with the same `state` continues after the last message. */
+export function watch(
+  connection: Connection,
+  options: InternalWatchOptions = {},
+  state = new WatchState(options),
+): AsyncGenerator<NodeMessage, void> {
   return withReconnection(() => readStream(connection, state, options), state, options, timeoutError);
+}
+
+/** Implements `Node.watch`. */
+export function watchMessages(connection: Connection, options: InternalWatchOptions): Subscription<NodeMessage> {
+  const state = new WatchState(options);
+  return new Subscription((streamOptions) => watch(connection, streamOptions, state), options);
 }
 
 /** The part of a watch's state that determines how the watch reconnects. */
@@ -128,6 +160,16 @@ export class StreamDeadline {
     this.timer = setTimeout(() => this.controller.abort(error), Math.min(ms, MAX_TIMER_MS));
   }
 
+  /** Applies the watch's timeout, if any, to a background read from an emulated network, in real time. */
+  limitBackgroundRead(
+    { startedAt }: Reader,
+    createError: (timeout: number, explanation: string) => PeersterError,
+  ): void {
+    const { timeout } = this.options;
+    if (timeout !== undefined)
+      this.failAfter(Math.max(0, startedAt + timeout - performance.now()), createError(timeout, FOREGROUND_HINT));
+  }
+
   clear(): void {
     clearTimeout(this.timer);
   }
@@ -173,7 +215,7 @@ async function* readStream(
       state.isVirtual = response.event.value.virtualTime;
     }
     yield* state.read(response).map(withMessageInspect);
-    await options.readStarted;
+    await options.reader?.started;
   }
 }
 
@@ -184,21 +226,27 @@ async function* readStream(
 async function* openStream(
   connection: Connection,
   state: WatchState,
-  options: WatchOptions,
+  options: InternalWatchOptions,
 ): AsyncGenerator<WatchRumorsResponse> {
-  const { filter, timeout, advanceTime } = options;
+  const { filter, timeout, reader, stallTimeout = STALL_TIMEOUT_MS } = options;
+  const progressInterval = toDuration(stallTimeout / HEARTBEATS_PER_STALL_TIMEOUT);
   const deadline = new StreamDeadline(state, options);
   const { callOptions } = deadline;
   try {
-    for await (const response of connection.node.watchRumors({ ...state.start, filter }, callOptions)) {
+    for await (const response of connection.node.watchRumors(
+      { ...state.start, filter, progressInterval },
+      callOptions,
+    )) {
       if (response.event?.$case === 'subscribed')
         await prepareDeduplicator(connection, state, response.event.value.logReset, callOptions);
       deadline.clear();
+      checkStall(response, options);
       yield response;
       // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
       if (!state.isVirtual && timeout !== undefined)
         deadline.failAfter(timeout + RESUBSCRIBE_TIMEOUT_MS, timeoutError(timeout));
-      if (state.isVirtual ? advanceTime !== false : timeout !== undefined)
+      if (state.isVirtual && reader?.isForeground === false) deadline.limitBackgroundRead(reader, timeoutError);
+      else if (state.isVirtual || timeout !== undefined)
         await awaitNextMessage(connection, state, options, callOptions);
     }
   } catch (error) {
@@ -206,6 +254,18 @@ async function* openStream(
   } finally {
     deadline.clear();
   }
+}
+
+/** Throws `TIMED_OUT` if a heartbeat shows that a background reader is waiting for a clock that no call advances. */
+function checkStall(
+  { event }: WatchRumorsResponse,
+  { reader, advanceTime, stallTimeout = STALL_TIMEOUT_MS }: InternalWatchOptions,
+): void {
+  if (event?.$case !== 'progress' || reader?.isForeground !== false || advanceTime === false) return;
+  // A heartbeat that was queued before this read began may describe a stall that has ended.
+  if (Math.min(fromDuration(event.value.stallDuration), performance.now() - reader.startedAt) < stallTimeout) return;
+  const message = `virtual time has not advanced for ${stallTimeout} ms although ${event.value.pendingMessage}. ${FOREGROUND_HINT}. To keep waiting for other calls to advance it, set advanceTime: false`;
+  throw new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
 }
 
 /** Waits until the log has another matching message, advancing virtual time if necessary. Throws `TIMED_OUT`. */
@@ -222,7 +282,14 @@ async function awaitNextMessage(
     throw error;
   });
   if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || options.signal?.aborted) return;
+  if (state.isVirtual) throw virtualTimeoutError('no message arrived', timeout, page.explanation);
   throw timeoutError(timeout, page.explanation);
+}
+
+/** Returns the error for a foreground wait that has timed out in an emulated network. */
+export function virtualTimeoutError(summary: string, timeout: number, explanation = ''): PeersterError {
+  const message = `${summary} within ${timeout} ms of virtual time${explanation && `: ${explanation}`}\nTo read in the background without advancing virtual time, use a for await loop or set advanceTime: false`;
+  return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
 }
 
 function timeoutError(timeout: number, explanation = ''): PeersterError {
@@ -260,55 +327,100 @@ function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   });
 }
 
-/** An established watch. It ends when the caller leaves the `for await` loop, calls `return`, or aborts the signal. */
-export class Subscription implements AsyncIterableIterator<NodeMessage> {
+/** A watch of messages or members. It ends when the caller leaves a loop, calls `return`, or aborts the signal. */
+export interface Watch<Item> extends AsyncIterableIterator<Item, void> {
+  /** Waits for the next item in the foreground. An emulated network runs until the item arrives. */
+  next(): Promise<IteratorResult<Item, void>>;
+  /** Ends the watch. */
+  return(): Promise<IteratorResult<Item, void>>;
+  /** Reads in the background. A `for await` loop never advances an emulated network and has no default timeout. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<Item, void>;
+}
+
+/** A watch that is being established. Await it to be sure that it is subscribed, or read from it directly. */
+export type StartingWatch<Item> = Watch<Item> & PromiseLike<Watch<Item>>;
+
+/** Implements `Watch` on top of a generator, and distinguishes foreground waits from background reads. */
+export class Subscription<Item> implements Watch<Item> {
+  /** Resolves when the watch is subscribed. Rejects if the first attempt fails. */
+  readonly established: Promise<unknown>;
   private readonly controller = new AbortController();
-  private readonly messages: AsyncGenerator<NodeMessage, void>;
+  private readonly reader: Reader;
+  private readonly open: () => AsyncGenerator<Item | PeersterError, void>;
+  /** Yields an error to fail one read without ending the current stream. */
+  private items: AsyncGenerator<Item | PeersterError, void>;
   /** The first result, requested in advance because a generator does not run until it is read. */
-  private first: Promise<IteratorResult<NodeMessage, void>> | undefined;
-  private readonly established: Promise<void>;
-  /** Resolves `readStarted`. */
+  private first: Promise<IteratorResult<Item | PeersterError, void>> | undefined;
+  /** Resolves `reader.started`. */
   private startReading: () => void = () => {};
 
-  private constructor(connection: Connection, options: WatchOptions) {
-    const { signal } = options;
-    signal?.addEventListener('abort', () => this.controller.abort(), { once: true });
-    if (signal?.aborted) this.controller.abort();
+  constructor(
+    open: (options: InternalWatchOptions) => AsyncGenerator<Item | PeersterError, void>,
+    private readonly options: InternalWatchOptions,
+  ) {
+    const own = this.controller.signal;
+    const signal = options.signal === undefined ? own : AbortSignal.any([options.signal, own]);
     let markEstablished = (): void => {};
-    this.established = new Promise((resolve) => (markEstablished = resolve));
+    const subscribed = new Promise<void>((resolve) => (markEstablished = resolve));
     const onSubscribed = (isReconnect: boolean): void => {
       options.onSubscribed?.(isReconnect);
       markEstablished();
     };
-    const readStarted = new Promise<void>((resolve) => (this.startReading = resolve));
-    this.messages = watch(connection, { ...options, signal: this.controller.signal, onSubscribed, readStarted });
-    this.first = this.messages.next();
+    const started = new Promise<void>((resolve) => (this.startReading = resolve));
+    const reader = (this.reader = { started, isForeground: true, startedAt: 0 });
+    this.open = () => open({ ...options, signal, onSubscribed, reader });
+    this.items = this.open();
+    this.first = this.items.next();
+    this.established = Promise.race([subscribed, this.first]);
+    this.established.catch(() => {}); // The first read also reports the error.
   }
 
-  /** Starts a watch and waits until it is established. Rejects if the first attempt fails. */
-  static async open(connection: Connection, options: WatchOptions): Promise<Subscription> {
-    const subscription = new Subscription(connection, options);
-    await Promise.race([subscription.established, subscription.first]);
-    return subscription;
+  next(): Promise<IteratorResult<Item, void>> {
+    return this.read(true);
   }
 
-  next(): Promise<IteratorResult<NodeMessage, void>> {
-    this.startReading();
-    const next = this.first ?? this.messages.next();
-    this.first = undefined;
-    return next;
-  }
-
-  async return(): Promise<IteratorResult<NodeMessage, void>> {
+  async return(): Promise<IteratorResult<Item, void>> {
     this.controller.abort();
     this.startReading();
     await this.first;
-    return this.messages.return();
+    await this.items.return();
+    return { done: true, value: undefined };
   }
 
-  [Symbol.asyncIterator](): this {
-    return this;
+  [Symbol.asyncIterator](): AsyncIterableIterator<Item, void> {
+    const loop = { next: () => this.read(false), return: () => this.return(), [Symbol.asyncIterator]: () => loop };
+    return loop;
   }
+
+  private async read(isForeground: boolean): Promise<IteratorResult<Item, void>> {
+    this.reader.isForeground = this.options.advanceTime ?? isForeground;
+    this.reader.startedAt = performance.now();
+    this.startReading();
+    const next = this.first ?? this.items.next();
+    this.first = undefined;
+    const result = await next.catch((error: unknown) => {
+      // A thrown error ends a generator, but a watch remains usable after a timeout.
+      if (error instanceof PeersterError && error.reason === 'TIMED_OUT') this.items = this.open();
+      throw error;
+    });
+    if (result.value instanceof PeersterError) throw result.value;
+    return result as IteratorResult<Item, void>;
+  }
+}
+
+/** Makes a subscription awaitable. `decorate` is applied to both the result and the awaited watch. */
+export function toStartingWatch<Item>(
+  subscription: Subscription<Item>,
+  decorate: <Value extends object>(value: Value) => Value,
+): StartingWatch<Item> {
+  const established = (): Promise<Watch<Item>> => subscription.established.then(() => decorate(subscription));
+  return decorate<StartingWatch<Item>>({
+    next: () => subscription.next(),
+    return: () => subscription.return(),
+    [Symbol.asyncIterator]: () => subscription[Symbol.asyncIterator](),
+    // biome-ignore lint/suspicious/noThenProperty: awaiting a watch waits for its subscription.
+    then: (onFulfilled, onRejected) => established().then(onFulfilled, onRejected), // oxlint-disable-line no-thenable
+  });
 }
 
 /**

@@ -1,0 +1,82 @@
+// @module-tag real-time
+// Tests that foreground waits advance virtual time and that background readers do not.
+import { setTimeout } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import type { InternalWatchOptions, StartingWatch, Watch } from '../../clients/typescript/src/watch.js';
+import { openNetwork } from '../support/open-network.js';
+
+const STALL_MS = 400;
+const QUICK: InternalWatchOptions = { stallTimeout: STALL_MS };
+const CLUSTER = { shape: { $case: 'networkFile', value: 'join: n1\nnodes: 3' }, seed: 7 } as const;
+
+async function open<Item>(starting: StartingWatch<Item>): Promise<Watch<Item>> {
+  onTestFinished(async () => void (await starting.return()));
+  return await starting;
+}
+
+async function readInLoop<Item>(watch: Watch<Item>): Promise<Item | undefined> {
+  return (await watch[Symbol.asyncIterator]().next()).value ?? undefined;
+}
+
+async function openCluster() {
+  const network = await openNetwork(CLUSTER);
+  await network.awaitConverged();
+  return network;
+}
+
+test('a loop neither fails nor advances the clock if its message is filtered out, blocked or explicitly awaited', async () => {
+  const network = await openCluster();
+  const [n1, n2, n3] = [network.node('n1'), network.node('n2'), network.node('n3')];
+  const cut = await network.partition(['n3']);
+  const watches = [
+    n2.watch({ ...QUICK, filter: { topic: 'later' } }),
+    network.watch({ ...QUICK, filter: { origin: 'n2' } }),
+    n3.watch({ ...QUICK, filter: { origin: 'n1' } }),
+    n2.watch({ ...QUICK, advanceTime: false }),
+  ];
+  const reads = (await Promise.all(watches.map(open))).map(readInLoop);
+  await n1.send('first');
+  const start = await network.advance(0);
+  expect(await Promise.race([...reads, setTimeout(2.5 * STALL_MS, 'waiting')])).toBe('waiting');
+  expect(await network.advance(0)).toBe(start);
+  await network.heal([cut]);
+  await n2.send('second', { topic: 'later' });
+  await network.awaitConverged();
+  expect((await Promise.all(reads)).map((message) => message?.text)).toEqual(['second', 'second', 'first', 'second']);
+});
+
+test('a loop fails if its message needs the clock, and next() then receives the message', async () => {
+  const network = await openCluster();
+  const [n1, n2, n3] = [network.node('n1'), network.node('n2'), network.node('n3')];
+  const rumors = await open(n2.watch(QUICK));
+  const all = await open(network.watch(QUICK));
+  const direct = await open(n3.watch({ ...QUICK, filter: { conversation: 'n2' } }));
+  await n1.send('hello');
+  await n2.send('secret', { to: 'n3' });
+  await Promise.all([readInLoop(rumors), readInLoop(all), readInLoop(all)]); // The senders' own copies.
+  await Promise.all([
+    expect(readInLoop(rumors)).rejects.toThrow(/rumor 1 from n1 is on its way to n2.*watch\.next\(\)/),
+    expect(readInLoop(all)).rejects.toThrow(/is on its way/),
+    expect(readInLoop(direct)).rejects.toThrow(/private message from n2 is on its way to n3/),
+  ]);
+  expect((await rumors.next()).value).toMatchObject({ text: 'hello' });
+});
+
+test('a member watch times out in virtual time in next() and in real time in a loop, and remains usable', async () => {
+  const network = await openCluster();
+  const watch = await open(network.node('n2').watchMembers({ timeout: 200 }));
+  await watch.next();
+  await expect(watch.next()).rejects.toThrow(/200 ms of virtual time/);
+  await network.node('n2').updateTags({ role: 'db' });
+  expect((await watch.next()).value).toMatchObject({ kind: 'change' });
+  const start = await network.advance(0);
+  await expect(readInLoop(watch)).rejects.toThrow(/does not advance virtual time/);
+  expect(await network.advance(0)).toBe(start);
+});
+
+test('a loop advances the clock if advanceTime is true', async () => {
+  const network = await openCluster();
+  const watch = await open(network.node('n2').watch({ advanceTime: true }));
+  await network.node('n1').send('hello');
+  expect(await readInLoop(watch)).toMatchObject({ text: 'hello' });
+});
