@@ -84,8 +84,8 @@ type MemberWatch struct {
 }
 
 // WatchMembers subscribes to the members of the node's cluster. Every change after WatchMembers returns is delivered.
-// The watch ends when ctx is done or [MemberWatch.Close] is called. The options are [WithTimeout] and
-// [WithoutAdvancingTime].
+// The watch ends when ctx is done or [MemberWatch.Close] is called. The options are [WithTimeout],
+// [WithAdvancingTime] and [WithoutAdvancingTime].
 //
 // WatchMembers fails with reason INVALID_STATE if the node runs without membership, and with codes.Unavailable if
 // the node is unreachable or does not respond within 30 seconds.
@@ -103,7 +103,7 @@ func (n *Node) WatchMembers(ctx context.Context, options ...WatchOption) (*Membe
 	watch := &MemberWatch{subscription: configured.subscription}
 	if proto.Size(configured.request) > 0 {
 		watch.Close()
-		message := "WatchMembers accepts only the options WithTimeout and WithoutAdvancingTime"
+		message := "WatchMembers accepts only the options WithTimeout, WithAdvancingTime and WithoutAdvancingTime"
 		return nil, &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST", Message: message}
 	}
 	if err := watch.subscribe(); err != nil {
@@ -119,25 +119,31 @@ func (w *MemberWatch) Close() { w.cancel() }
 // String returns a description such as "MemberWatch(Node(alice at 127.0.0.1:10000))".
 func (w *MemberWatch) String() string { return fmt.Sprintf("MemberWatch(%v)", w.node) }
 
-// Next waits for the next update. It returns the errors that [MemberWatch.All] yields. If the watch is closed or its
-// context is canceled, Next returns an error that matches context.Canceled.
+// Next waits for the next update in the foreground, so an emulated network runs until a member changes. It returns the
+// errors that [MemberWatch.All] yields. If the watch is closed or its context is canceled,
+// Next returns an error that matches context.Canceled.
 func (w *MemberWatch) Next() (*pb.WatchMembersResponse, error) {
-	for update, err := range w.All() {
+	for update, err := range w.items(false) {
 		return update, err
 	}
 	return nil, wrap(status.FromContextError(w.ctx.Err()).Err())
 }
 
 // All returns an iterator over the updates. After a break, another call to All continues with the next update. The
-// iteration ends as described for [Watch.All].
-func (w *MemberWatch) All() iter.Seq2[*pb.WatchMembersResponse, error] {
+// loop is a background reader, which never advances an emulated network. The iteration ends as described for
+// [Watch.All].
+func (w *MemberWatch) All() iter.Seq2[*pb.WatchMembersResponse, error] { return w.items(true) }
+
+func (w *MemberWatch) items(isLoop bool) iter.Seq2[*pb.WatchMembersResponse, error] {
 	return func(yield func(*pb.WatchMembersResponse, error) bool) {
+		w.beginRead(isLoop)
 		for w.ctx.Err() == nil {
 			if update := w.unread; update != nil {
 				w.unread, w.backoff = nil, minBackoff
 				if !yield(update, nil) {
 					return
 				}
+				w.beginRead(isLoop)
 			} else if err := w.resume(w.receiveWithTimeout(), w.subscribe); err != nil {
 				yield(nil, err)
 				return
@@ -165,9 +171,13 @@ func (w *MemberWatch) subscribe() error {
 // even if the server hangs.
 func (w *MemberWatch) receiveWithTimeout() error {
 	switch {
-	case w.isVirtual && !w.isPassive:
+	case w.streamCtx.Err() != nil:
+		return errStreamCanceled
+	case w.isVirtual && w.isForeground:
 		return w.awaitAndReceive()
-	case !w.isVirtual && w.timeout > 0:
+	case w.isVirtual:
+		return w.receiveInBackground(w.receive)
+	case w.timeout > 0:
 		limit := max(w.timeout, w.timeout+resubscribeTimeout) // max guards against overflow.
 		return w.within(limit, w.timedOut(w.timeout), w.awaitAndReceive)
 	}
@@ -183,7 +193,7 @@ func (w *MemberWatch) awaitAndReceive() error {
 		return err
 	}
 	if page.Revision == w.revision {
-		return w.timedOut(limit)
+		return w.waitTimedOut(limit, "")
 	}
 	return w.receive()
 }

@@ -26,4 +26,8 @@ const (
 	// resubscribeTimeout limits one attempt to resume a watch. A call that races with a server shutdown may never get
 	// a response.
 	resubscribeTimeout = 10 * time.Second
+
+	// stallTimeout is the time after which a background reader fails if its next message needs a virtual clock that is
+	// not advancing.
+	stallTimeout = 20 * time.Second
 )

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -265,14 +264,10 @@ func (t transcript) converge(vector peerster.VersionVector) {
 func (t transcript) watch(node *peerster.Node, options ...peerster.WatchOption) func() string {
 	t.Helper()
 	watch := must(node.Watch(t.ctx, options...))(t.T)
-	next, stop := iter.Pull2(watch.All())
-	t.Cleanup(func() {
-		watch.Close()
-		stop()
-	})
+	t.Cleanup(watch.Close)
 	return func() string {
 		t.Helper()
-		message, err, _ := next()
+		message, err := watch.Next()
 		check(t.T, err)
 		return fmt.Sprint(message.GetOrigin(), " ", message.GetId(), " ", message.GetText())
 	}

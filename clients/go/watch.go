@@ -4,8 +4,9 @@
 // that restarts without its log receives old rumors again from its peers, so the watch also filters duplicates by
 // origin, epoch and ID.
 //
-// On an emulated network, a watch calls ListMessages with a wait timeout before each receive. That call advances
-// virtual time exactly until the next message, which keeps runs deterministic.
+// On an emulated network, a foreground wait (Next) calls ListMessages with a wait timeout before each receive. That
+// call advances virtual time exactly until the next message, which keeps runs deterministic. A background reader (All)
+// only receives. See "Watches and virtual time" in clients/README.md.
 
 package peerster
 
@@ -33,6 +34,8 @@ type Watch struct {
 	stream  pb.NodeService_WatchRumorsClient
 	dedup   *dedup
 	unread  []*pb.NodeMessage // received but not yet yielded; kept between calls to All
+
+	stallTimeout time.Duration
 }
 
 // subscription is the connection state that [Watch] and [MemberWatch] have in common.
@@ -49,14 +52,44 @@ type subscription struct {
 	timeout time.Duration
 	// isPassive is true if reading must not advance an emulated network.
 	isPassive bool
+	// isActive is true if loops must also advance an emulated network.
+	isActive  bool
 	isVirtual bool
+	// isForeground is true if the current read advances an emulated network.
+	isForeground  bool
+	readStartedAt time.Time
+}
+
+const (
+	heartbeatsPerStallTimeout = 4
+
+	foregroundHint = "A loop over a watch does not advance virtual time. To advance it, call Next or use WithAdvancingTime"
+	backgroundHint = "To read in the background without advancing virtual time, range over All or use WithoutAdvancingTime"
+)
+
+// errStreamCanceled makes a watch resubscribe after a timeout has canceled its stream.
+var errStreamCanceled = status.Error(codes.Unavailable, "the stream was canceled after a timeout")
+
+// beginRead records the start of a wait for one item.
+func (s *subscription) beginRead(isLoop bool) {
+	s.isForeground, s.readStartedAt = s.isActive || !(isLoop || s.isPassive), time.Now()
+}
+
+// receiveInBackground calls receive without advancing an emulated network. The watch's timeout is real time.
+func (s *subscription) receiveInBackground(receive func() error) error {
+	if s.timeout == 0 {
+		return receive()
+	}
+	timeout := s.timedOut(s.timeout)
+	timeout.Message += ". " + foregroundHint
+	return s.within(s.timeout-time.Since(s.readStartedAt), timeout, receive)
 }
 
 // newWatch returns a watch that has the options applied and is not subscribed yet.
 func (n *Node) newWatch(ctx context.Context, item string, options []WatchOption) *Watch {
 	ctx, cancel := context.WithCancel(ctx)
 	base := subscription{node: n, ctx: ctx, cancel: cancel, backoff: minBackoff, item: item}
-	watch := &Watch{subscription: base, request: &pb.WatchRumorsRequest{}, dedup: newDedup()}
+	watch := &Watch{subscription: base, request: &pb.WatchRumorsRequest{}, dedup: newDedup(), stallTimeout: stallTimeout}
 	for _, option := range options {
 		option(watch)
 	}
@@ -66,7 +99,7 @@ func (n *Node) newWatch(ctx context.Context, item string, options []WatchOption)
 // WatchOption configures [Node.Watch], [Network.Watch] and [Node.WatchMembers].
 type WatchOption func(*Watch)
 
-// defaultVirtualTimeout is the default wait for each message on an emulated network, in virtual time.
+// defaultVirtualTimeout is the default limit of a foreground wait on an emulated network, in virtual time.
 const defaultVirtualTimeout = time.Minute
 
 // FromBeginning starts the watch at the oldest message in the node's log. By default, a watch delivers only new
@@ -87,17 +120,22 @@ func WithFilter(filter *pb.MessageFilter) WatchOption {
 	return func(w *Watch) { w.request.Filter = filter }
 }
 
-// WithTimeout limits the wait for each message, in network time. If the timeout expires, the read fails with reason
-// TIMED_OUT, and the watch remains usable. The default is one minute on an emulated network and no limit otherwise.
+// WithTimeout limits the wait for each message. If the timeout expires, the read fails with reason TIMED_OUT, and the
+// watch remains usable. Next measures network time. A loop over All, or any read while the node is down, measures real
+// time. The default is one minute for Next on an emulated network and no limit otherwise.
 func WithTimeout(timeout time.Duration) WatchOption {
 	return func(w *Watch) { w.timeout = timeout }
 }
 
-// WithoutAdvancingTime prevents the watch from advancing an emulated network, so messages arrive only while other calls
-// advance time. [WithTimeout] then does not apply. By default, a read advances the network until the next message
-// arrives. The option has no effect on other engines.
+// WithoutAdvancingTime makes Next a background read, like a loop over All. On an emulated network, messages then arrive
+// only while other calls advance time, and reads keep waiting even if no call does.
 func WithoutAdvancingTime() WatchOption {
-	return func(w *Watch) { w.isPassive = true }
+	return func(w *Watch) { w.isPassive, w.isActive = true, false }
+}
+
+// WithAdvancingTime makes a loop over All advance an emulated network until each message arrives, as Next does.
+func WithAdvancingTime() WatchOption {
+	return func(w *Watch) { w.isPassive, w.isActive = false, true }
 }
 
 // Watch subscribes to the node's messages. Every message that the node accepts after Watch returns is delivered. The
@@ -106,6 +144,7 @@ func WithoutAdvancingTime() WatchOption {
 // Watch fails with codes.Unavailable if the node is unreachable or does not respond within 30 seconds.
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	watch := n.newWatch(ctx, "message", options)
+	watch.request.ProgressInterval = durationpb.New(watch.stallTimeout / heartbeatsPerStallTimeout)
 	if err := watch.subscribe(!watch.request.FromBeginning && watch.request.ResumeToken == ""); err != nil {
 		watch.Close()
 		return nil, err
@@ -119,10 +158,11 @@ func (w *Watch) Close() { w.cancel() }
 // String returns a description such as "Watch(Node(alice at 127.0.0.1:10000))".
 func (w *Watch) String() string { return fmt.Sprintf("Watch(%v)", w.node) }
 
-// Next waits for the next message. It returns the errors that [Watch.All] yields. If the watch is closed or its
-// context is canceled, Next returns an error that matches context.Canceled.
+// Next waits for the next message in the foreground, so an emulated network runs until the message arrives. It returns
+// the errors that [Watch.All] yields. If the watch is closed or its context is canceled,
+// Next returns an error that matches context.Canceled.
 func (w *Watch) Next() (*pb.NodeMessage, error) {
-	for message, err := range w.All() {
+	for message, err := range w.items(false) {
 		return message, err
 	}
 	return nil, wrap(status.FromContextError(w.ctx.Err()).Err())
@@ -130,11 +170,17 @@ func (w *Watch) Next() (*pb.NodeMessage, error) {
 
 // All returns an iterator over the messages. After a break, another call to All continues with the next message.
 //
+// The loop is a background reader, which never advances an emulated network and has no default timeout. It fails with
+// TIMED_OUT after about 20 seconds in which a message is on its way but no call advances virtual time.
+//
 // The iteration ends without an error if the watch is closed or its context is canceled. Otherwise it ends after
 // yielding an error, for example TIMED_OUT (see [WithTimeout]). An expired context deadline is yielded as an error, so
 // that a loop cannot mistake it for success.
-func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
+func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] { return w.items(true) }
+
+func (w *Watch) items(isLoop bool) iter.Seq2[*pb.NodeMessage, error] {
 	return func(yield func(*pb.NodeMessage, error) bool) {
+		w.beginRead(isLoop)
 		for w.ctx.Err() == nil {
 			if len(w.unread) > 0 {
 				message := w.unread[0]
@@ -142,6 +188,7 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 				if !yield(message, nil) {
 					return
 				}
+				w.beginRead(isLoop)
 				continue
 			}
 			response, err := w.recvWithTimeout()
@@ -153,6 +200,10 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 				continue
 			}
 			w.unread = w.read(response)
+			if err := w.checkStall(response.GetProgress()); err != nil {
+				yield(nil, err)
+				return
+			}
 		}
 		if errors.Is(w.ctx.Err(), context.DeadlineExceeded) {
 			yield(nil, wrap(status.FromContextError(w.ctx.Err()).Err()))
@@ -160,9 +211,32 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 	}
 }
 
-// recvWithTimeout calls recv and enforces the watch's timeout even if the server hangs. An emulated network has no
-// real-time limit, because simulating the timeout can take arbitrarily long.
+// checkStall returns TIMED_OUT if a heartbeat shows that a background reader is waiting for a clock that no call
+// advances.
+func (w *Watch) checkStall(progress *pb.WatchProgress) error {
+	// A heartbeat that was queued before this read began may describe a stall that has ended.
+	stalled := min(progress.GetStallDuration().AsDuration(), time.Since(w.readStartedAt))
+	if w.isForeground || w.isPassive || stalled < w.stallTimeout {
+		return nil
+	}
+	message := fmt.Sprintf("virtual time has not advanced for %v although %s. %s. To keep waiting for other calls to advance it, use WithoutAdvancingTime",
+		w.stallTimeout, progress.PendingMessage, foregroundHint)
+	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: message}
+}
+
+// recvWithTimeout calls recv and enforces the watch's timeout even if the server hangs. A foreground wait on an emulated
+// network has no real-time limit, because simulating the timeout can take arbitrarily long.
 func (w *Watch) recvWithTimeout() (response *pb.WatchRumorsResponse, err error) {
+	if w.streamCtx.Err() != nil {
+		return nil, errStreamCanceled
+	}
+	if w.isVirtual && !w.isForeground {
+		err = w.receiveInBackground(func() (err error) {
+			response, err = w.stream.Recv()
+			return err
+		})
+		return response, err
+	}
 	if w.isVirtual || w.timeout == 0 {
 		return w.recv()
 	}
@@ -187,7 +261,7 @@ func (s *subscription) within(limit time.Duration, timeoutErr error, receive fun
 // recv returns the next response. If the watch advances virtual time or has a timeout, recv first waits until a message
 // is available.
 func (w *Watch) recv() (*pb.WatchRumorsResponse, error) {
-	if !(w.isVirtual && w.isPassive) && (w.isVirtual || w.timeout > 0) {
+	if w.isVirtual || w.timeout > 0 {
 		if err := w.awaitMessage(); err != nil {
 			return nil, err
 		}
@@ -208,9 +282,20 @@ func (w *Watch) awaitMessage() error {
 	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
 		return err
 	}
-	timeout := w.timedOut(limit)
-	if page.Explanation != "" {
-		timeout.Message += ": " + page.Explanation
+	return w.waitTimedOut(limit, page.Explanation)
+}
+
+// waitTimedOut returns the error for a wait that has timed out in network time.
+func (s *subscription) waitTimedOut(limit time.Duration, explanation string) *Error {
+	timeout := s.timedOut(limit)
+	if s.isVirtual {
+		timeout.Message += " of virtual time"
+	}
+	if explanation != "" {
+		timeout.Message += ": " + explanation
+	}
+	if s.isVirtual {
+		timeout.Message += "\n" + backgroundHint
 	}
 	return timeout
 }

@@ -115,7 +115,7 @@ func TestWatchYieldsErrorAtContextDeadline(t *testing.T) {
 	node := createNode(t)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	watch := must(node.Watch(ctx, peerster.WithoutAdvancingTime()))(t) // Otherwise the virtual timeout expires first.
+	watch := must(node.Watch(ctx))(t)
 	defer watch.Close()
 	var errs []error
 	for _, err := range watch.All() {
@@ -146,7 +146,7 @@ func TestWatchAdvancesVirtualTimeDeterministically(t *testing.T) {
 	ctx, times := testContext(t), map[time.Duration]bool{}
 	for range 20 {
 		ring := createNetwork(t, peerster.Topology("ring", 5))
-		inbox := must(ring.Node("n3").Watch(ctx, peerster.WithTimeout(time.Minute)))(t)
+		inbox := must(ring.Node("n3").Watch(ctx, peerster.WithAdvancingTime()))(t)
 		sent := must(ring.Node("n1").Send(ctx, "hello"))(t)
 		for message, err := range inbox.All() {
 			if check(t, err); message.Text != "hello" {
@@ -182,7 +182,7 @@ func TestWatchTimesOutWithoutMessages(t *testing.T) {
 func TestWatchDeliversNewMessagesWithReusedIDs(t *testing.T) {
 	t.Parallel()
 	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
-	watch := must(network.Node("n2").Watch(ctx, peerster.FromBeginning()))(t)
+	watch := must(network.Node("n2").Watch(ctx, peerster.FromBeginning(), peerster.WithAdvancingTime()))(t)
 	defer watch.Close()
 	for _, texts := range [][]string{{"a", "b", "c"}, {"A", "B"}} {
 		for _, text := range texts {

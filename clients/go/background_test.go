@@ -1,0 +1,73 @@
+package peerster_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peerster/peerster/clients/go"
+)
+
+const shortStall = 400 * time.Millisecond
+
+// readInLoop returns the first message or error of a loop over the watch.
+func readInLoop(watch *peerster.Watch) (string, error) {
+	for message, err := range watch.All() {
+		return message.GetText(), err
+	}
+	return "", nil
+}
+
+func expectTimeout(t *testing.T, err error, text string) {
+	t.Helper()
+	if peerster.ReasonOf(err) != "TIMED_OUT" || !strings.Contains(err.Error(), text) {
+		t.Fatalf("got %v, want TIMED_OUT with %q", err, text)
+	}
+}
+
+func TestIdleLoopNeitherFailsNorAdvancesClock(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	watch := must(network.Node("n2").Watch(ctx, peerster.WithStallTimeout(shortStall)))(t)
+	defer watch.Close()
+	var text string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		text, err = readInLoop(watch)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		t.Fatalf("the idle loop ended: %v", err)
+	case <-time.After(2 * shortStall):
+	}
+	expectEqual(t, must(network.Advance(ctx, 0))(t), time.Duration(0))
+	must(network.Node("n1").Send(ctx, "hello"))(t)
+	must(network.Advance(ctx, time.Minute))(t)
+	check(t, <-done)
+	expectEqual(t, text, "hello")
+}
+
+func TestLoopFailsIfItsMessageNeedsClock(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 3))
+	watch := must(network.Node("n3").Watch(ctx, peerster.WithStallTimeout(shortStall)))(t)
+	defer watch.Close()
+	must(network.Node("n1").Send(ctx, "hello"))(t)
+	_, err := readInLoop(watch)
+	expectTimeout(t, err, "call Next")
+	expectEqual(t, must(watch.Next())(t).Text, "hello")
+}
+
+func TestTimeoutIsRealTimeInLoopAndVirtualTimeInNext(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	watch := must(network.Node("n2").Watch(ctx, peerster.WithTimeout(200*time.Millisecond)))(t)
+	defer watch.Close()
+	_, err := readInLoop(watch)
+	expectTimeout(t, err, "does not advance virtual time")
+	_, err = watch.Next()
+	expectTimeout(t, err, "200ms of virtual time")
+	expectEqual(t, must(network.Advance(ctx, 0))(t), 200*time.Millisecond)
+}

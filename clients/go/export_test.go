@@ -1,0 +1,8 @@
+package peerster
+
+import "time"
+
+// WithStallTimeout shortens the time after which a stalled background reader fails.
+func WithStallTimeout(timeout time.Duration) WatchOption {
+	return func(w *Watch) { w.stallTimeout = timeout }
+}
