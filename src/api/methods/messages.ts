@@ -126,7 +126,10 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
       let response: Uint8Array | undefined;
       if (position < context.log.end) ({ response, next: position } = group.read(position));
       if (response !== undefined || isProgressDue) {
-        yield response ?? { event: { $case: 'progress', value: {} }, resumeToken: context.resumeTokenAt(position) };
+        yield response ?? {
+          event: { $case: 'progress', value: { pendingMessage: '' } },
+          resumeToken: context.resumeTokenAt(position),
+        };
         isProgressDue = false;
         progressTimer.refresh();
       } else if (position < context.log.end) await setImmediate();
