@@ -35,14 +35,14 @@ test('a loop neither fails nor advances the clock if its message is filtered out
     n2.watch({ ...QUICK, advanceTime: false }),
   ];
   const reads = (await Promise.all(watches.map(open))).map(readInLoop);
-  await n1.send('first');
   const start = await network.advance(0);
+  await n1.send('first');
   expect(await Promise.race([...reads, setTimeout(2.5 * STALL_MS, 'waiting')])).toBe('waiting');
   expect(await network.advance(0)).toBe(start);
   await network.heal([cut]);
   await n2.send('second', { topic: 'later' });
   await network.awaitConverged();
-  expect((await Promise.all(reads)).map((message) => message?.text)).toEqual(['second', 'second', 'first', 'second']);
+  expect((await Promise.all(reads)).map((message) => message?.text)).toEqual(['second', 'second', 'first', 'first']);
 });
 
 test('a loop fails if its message needs the clock, and next() then receives the message', async () => {

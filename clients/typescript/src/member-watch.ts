@@ -3,7 +3,7 @@
 // The watch needs no resume token, because every stream starts with a snapshot. As in watch.ts, the stream never
 // advances an emulated network. A blocking ListMembers call does, and only during a foreground wait.
 
-import { type CallOptions, Status } from 'nice-grpc-common';
+import { Status } from 'nice-grpc-common';
 import type { Member, MemberChange, MemberSnapshot } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
@@ -57,6 +57,7 @@ async function* readUpdates(
         yield { kind: 'change', ...event.value, member: event.value.member as Member };
       yield* awaitChange(connection, revision, virtualTime, options, deadline);
     }
+    deadline.throwIfExpired();
   } catch (error) {
     throw deadline.explain(error);
   } finally {

@@ -174,6 +174,11 @@ export class StreamDeadline {
     clearTimeout(this.timer);
   }
 
+  /** Throws the deadline's error, if any. A canceled in-process stream ends without an error of its own. */
+  throwIfExpired(): void {
+    this.controller.signal.throwIfAborted();
+  }
+
   /** Returns the deadline's error if the deadline caused `error`, and otherwise `error` itself. */
   explain(error: unknown): unknown {
     const { signal } = this.controller;
@@ -249,6 +254,7 @@ async function* openStream(
       else if (state.isVirtual || timeout !== undefined)
         await awaitNextMessage(connection, state, options, callOptions);
     }
+    deadline.throwIfExpired();
   } catch (error) {
     throw deadline.explain(error);
   } finally {
