@@ -26,7 +26,7 @@ import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFE
 import { type MemberUpdate, type MemberWatchOptions, watchMemberUpdates } from './member-watch.js';
 import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
-import { type StartingWatch, toStartingWatch, type Watch, type WatchOptions, watchMessages } from './watch.js';
+import { type StartingWatch, toStartingWatch, type WatchOptions, watchMessages } from './watch.js';
 
 /** Options for {@link Node.send}. */
 export interface SendOptions extends CallOptions {
@@ -280,7 +280,7 @@ export class Node implements AsyncDisposable {
    * const { value: message } = await inbox.next();
    * ```
    */
-  async subscribe(options: WatchOptions = {}): Promise<Watch<NodeMessage>> {
+  async subscribe(options: WatchOptions = {}): Promise<AsyncIterableIterator<NodeMessage>> {
     return await this.watch(options);
   }
 

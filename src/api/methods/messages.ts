@@ -127,7 +127,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
       if (position < context.log.end) ({ response, next: position } = group.read(position));
       if (response !== undefined || isProgressDue) {
         yield response ?? {
-          event: { $case: 'progress', value: { pendingMessage: '' } },
+          event: { $case: 'progress', value: { pendingMessage: '', stallDuration: undefined } },
           resumeToken: context.resumeTokenAt(position),
         };
         isProgressDue = false;
