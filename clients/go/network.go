@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"log"
 	"slices"
 	"strings"
 	"sync"
@@ -75,6 +76,7 @@ func CreateNetwork(ctx context.Context, address string, request *npb.CreateNetwo
 		return nil, wrap(err)
 	}
 	network.name, network.seed, network.existed, network.notes = created.Network.Name, created.Network.Seed, created.Existed, created.Notes
+	logNotes(created.Notes)
 	network.isEmulated = created.Network.Engine == EngineEmulated
 	return network, nil
 }
@@ -95,7 +97,7 @@ func OpenNetwork(ctx context.Context, address, name string, request *npb.CreateN
 func (n *Network) Existed() bool { return n.existed }
 
 // Notes returns the server's notes about any input that it ignored and any defaults that it applied when creating the
-// network.
+// network. They are also written to the standard logger.
 func (n *Network) Notes() []string { return n.notes }
 
 // Name returns the network's name on its server. It is empty if [ConnectNetwork] was called without a name.
@@ -277,10 +279,19 @@ func (n *Network) Unlink(ctx context.Context, a, b string) error {
 }
 
 // AddFaults injects the faults and returns their IDs for [Network.Heal]. Build faults with [Loss], [Delay],
-// [Duplication], [MTU], [Slow], [Partition] and [WithDuration].
+// [Duplication], [MTU], [Slow], [Partition] and [WithDuration]. A fault that cannot affect any packet is reported on
+// the standard logger.
 func (n *Network) AddFaults(ctx context.Context, faults ...*npb.Fault) ([]string, error) {
 	added, err := n.RPC.AddFaults(ctx, &npb.AddFaultsRequest{Network: n.name, Faults: faults})
+	logNotes(added.GetNotes())
 	return added.GetIds(), wrap(err)
+}
+
+// logNotes writes the server's notes, which report input that has no effect, to the standard logger.
+func logNotes(notes []string) {
+	for _, note := range notes {
+		log.Print("peerster: ", note)
+	}
 }
 
 // Partition drops all packets between the given groups of nodes, and returns the fault's ID for [Network.Heal]. Nodes
@@ -328,8 +339,12 @@ func (n *Network) RunUntilDelivered(ctx context.Context, vector VersionVector, t
 	return response.GetConditionMet(), wrap(err)
 }
 
-// AwaitConverged waits until every running or paused node has every rumor that any of those nodes has. If the timeout
-// expires, it fails with reason TIMED_OUT, and the error lists the rumors that each node is missing.
+// AwaitConverged waits until the network has settled. Every running or paused node then has every rumor that any of
+// those nodes has, watches can deliver those rumors, and no private message is in flight. With membership, member states
+// and tags are up to date, and the nodes have found their neighbors. To wait for a condition of your application, use an
+// event loop.
+//
+// If the timeout expires, AwaitConverged fails with reason TIMED_OUT, and the error describes what has not settled.
 func (n *Network) AwaitConverged(ctx context.Context, timeout time.Duration) error {
 	_, err := n.RPC.AwaitConverged(ctx, &npb.AwaitConvergedRequest{Network: n.name, Timeout: durationpb.New(timeout)})
 	return wrap(err)
@@ -472,7 +487,7 @@ func Partition(groups ...[]string) *npb.Fault {
 	for _, group := range groups {
 		selection.Groups = append(selection.Groups, Select(group...))
 	}
-	// A node belongs to the first group that selects it, so a final group of all nodes contains the remaining nodes.
+	// In a partition, a group of all nodes gets only the nodes that no other group selects.
 	if !slices.ContainsFunc(selection.Groups, (*npb.NodeSelection).GetAll) {
 		selection.Groups = append(selection.Groups, Select("*"))
 	}

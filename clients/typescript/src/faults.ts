@@ -11,8 +11,10 @@ export function withDuration(ms: number, fault: Fault): Fault {
 
 /** Returns a fault that drops all packets between groups. Nodes that are in no group form one additional group. */
 export function partition(...groups: readonly NodeSelector[]): Fault {
-  // A node belongs to the first group that selects it, so the last group gets the remaining nodes.
-  const selection = { groups: [...groups.map((group) => selectNodes(group)), { all: true }] };
+  const selections = groups.map((group) => selectNodes(group));
+  // In a partition, a group of all nodes gets only the nodes that no other group selects.
+  const hasRemainder = selections.some(({ all, names, count }) => !count && (all || names?.includes('*')));
+  const selection = { groups: hasRemainder ? selections : [...selections, { all: true }] };
   return Fault.fromPartial({ selection, kind: { $case: 'linkFailure', value: {} } });
 }
 

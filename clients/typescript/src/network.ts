@@ -108,6 +108,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     try {
       const response = await connection.networks.createNetwork(toCreateRequest(network), options);
       const created = new Network(connection, response.network?.name ?? '', response.existed, response.notes);
+      warnAbout(response.notes);
       await created.refresh(options);
       return created;
     } catch (error) {
@@ -343,14 +344,16 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
-   * Injects faults.
+   * Injects faults. A fault that cannot affect any packet causes a warning on the console.
    *
    * @param faults - Faults from the `faults` namespace, for example `[faults.loss(0.2)]`.
    * @returns The fault IDs, for {@link Network.heal}.
    * @throws {PeersterError} `INVALID_REQUEST`, or `NAME_IN_USE` if an active fault has the same ID.
    */
   async addFaults(faults: readonly DeepPartial<Fault>[], options: CallOptions = {}): Promise<readonly string[]> {
-    return (await this.rpc.addFaults({ network: this.name, faults: [...faults] }, options)).ids;
+    const { ids, notes } = await this.rpc.addFaults({ network: this.name, faults: [...faults] }, options);
+    warnAbout(notes);
+    return ids;
   }
 
   /**
@@ -405,11 +408,13 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
-   * Waits until every running or paused node has every rumor that any of those nodes has.
+   * Waits until the network has settled. Every running or paused node then has every rumor that any of those nodes has,
+   * watches can deliver those rumors, and no private message is in flight. With membership, member states and tags are
+   * up to date, and the nodes have found their neighbors. To wait for a condition of your application, use an event loop.
    *
    * @returns The common version vector.
-   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). The message names the missing rumors and
-   *   the cause.
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). The message describes what has not
+   *   settled.
    */
   async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {
     const request = { network: this.name, timeout: toDuration(timeout) };
@@ -545,4 +550,9 @@ function subtract(texts: readonly string[], others: readonly string[]): readonly
   const left = texts.toSorted();
   for (const other of others) if (left.includes(other)) left.splice(left.indexOf(other), 1);
   return left;
+}
+
+/** Shows the server's notes, which report input that has no effect. */
+function warnAbout(notes: readonly string[]): void {
+  for (const note of notes) console.warn(`peerster: ${note}`);
 }

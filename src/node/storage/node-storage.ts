@@ -254,6 +254,12 @@ export class NodeStorage implements DurableLog, StorageControl {
     });
   }
 
+  /** Whether some log entries will become visible to readers when the writes in progress complete. */
+  get isSavingEntries(): boolean {
+    const { savedEnd, end, full, failure } = this.store;
+    return savedEnd < end && full === undefined && failure === undefined;
+  }
+
   responses(): Iterable<StoredResponse> {
     return this.storedResponses.list();
   }

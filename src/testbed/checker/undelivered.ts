@@ -5,6 +5,7 @@
 
 import { formatPercent } from '../../text/format.js';
 import type { Engine } from '../engines/engine.js';
+import type { Time } from '../engines/time.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } from './missing-rumors.js';
 import type { Exchange, Hop, PendingBlock, TracedDownload, TracedMessage, UnicastTracer } from './unicast-tracer.js';
@@ -131,7 +132,8 @@ export class UnicastDiagnoser {
     }
     const arrival = this.findArrival(exchange.request, source);
     if (arrival === undefined) return request;
-    if (this.isProcessing(arrival)) return { status: 'in-flight', path, cause: `${source} is handling the request` };
+    if (isProcessing(arrival, this.engine.time))
+      return { status: 'in-flight', path, cause: `${source} is handling the request` };
     const stored = await this.findFile(source, metahash);
     if (stored === 'all') return this.diagnoseNoRoute(path, node);
     if (stored === 'some') return lacksFile(`${source} has only part of the file`);
@@ -164,7 +166,7 @@ export class UnicastDiagnoser {
       return { status: 'node-paused', path: before, cause: `${subject} is waiting for ${to}, which is paused` };
     if (last.fate === 'receiver-down')
       return { status: 'node-down', path: before, cause: `${from} sent ${subject} to ${to}, which was down` };
-    const hasEnded = !this.isProcessing(last);
+    const hasEnded = !isProcessing(last, this.engine.time);
     const loopStart = path.findIndex((name, index) => path.includes(name, index + 1));
     // A packet that has returned to a node once may be on a detour. It has looped if it stops or returns again.
     if (loopStart >= 0 && (hasEnded || new Set(path).size < path.length - 1)) {
@@ -225,24 +227,29 @@ export class UnicastDiagnoser {
   }
 
   private findArrival(hops: readonly Hop[], destination: string): Hop | undefined {
-    return hops.find((hop) => hop.fate === 'received' && !this.isOnLink(hop) && this.nameOf(hop.to) === destination);
-  }
-
-  /** Reports whether a packet is in transit. Even on a link without delay, it arrives only when the simulator runs. */
-  private isOnLink({ arrivesAt }: Hop): boolean {
-    const { now, isDue = false } = this.engine.time;
-    return now < arrivesAt || (now === arrivesAt && isDue);
-  }
-
-  /** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
-  private isProcessing(hop: Hop): boolean {
-    const { now, isVirtual } = this.engine.time;
-    return isVirtual ? this.isOnLink(hop) : now < hop.arrivesAt + PROCESSING_TIME_MS;
+    return hops.find(
+      (hop) => hop.fate === 'received' && !isOnLink(hop, this.engine.time) && this.nameOf(hop.to) === destination,
+    );
   }
 
   private nameOf(node: number): string {
     return this.engine.names[node] as string;
   }
+}
+
+/** Reports whether a packet is in transit. Even on a link without delay, it arrives only when the simulator runs. */
+function isOnLink({ arrivesAt }: Hop, { now, isDue = false }: Time): boolean {
+  return now < arrivesAt || (now === arrivesAt && isDue);
+}
+
+/** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
+function isProcessing(hop: Hop, time: Time): boolean {
+  return time.isVirtual ? isOnLink(hop, time) : time.now < hop.arrivesAt + PROCESSING_TIME_MS;
+}
+
+/** Reports whether a running node is about to process a packet. */
+export function isInTransit(hop: Hop, time: Time): boolean {
+  return hop.fate === 'received' && isProcessing(hop, time);
 }
 
 function lastSentAt({ latest }: PendingBlock): number {

@@ -8,8 +8,10 @@
 
 import { apiError } from '../../api/api-error.js';
 import type { RouteCredentials } from '../../api/node-route.js';
+import type { Node } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import type { Member } from '../../core/protocol/member.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { NodeControl, PeerChange } from '../../node/control/node-control.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
@@ -130,6 +132,12 @@ export interface Engine {
    * reach a node in another process.
    */
   control(node: number): NodeControl | undefined;
+  /** Returns a built-in emulated node for reading, without the cost of creating its `NodeControl`. */
+  node?(node: number): Node;
+  /** Requests the member list of a node in another process. Rejects if the node does not respond. */
+  fetchMembers?(node: number, signal: AbortSignal): Promise<readonly Member[] | undefined>;
+  /** Reports whether a node has saved its whole log. Absent in real time, where disks progress without a wait. */
+  hasSavedLog?(node: number): boolean;
   /** Returns the current instance of an external node, or undefined for a built-in node. */
   externalNode?(node: number): ExternalNode | undefined;
   /** Returns the address (ip:port) of a node's UIPort, or undefined if the node has none. */

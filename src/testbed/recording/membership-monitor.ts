@@ -78,6 +78,8 @@ export class MembershipMonitor implements NetworkObserver {
   /** The earlier values of `components` that were current within the last `marginMs`. */
   private history: { readonly until: number; readonly components: Components }[] = [];
   private readonly marginMs: number;
+  /** Time of the last change to a member list, a node, a fixed link or a fault, in milliseconds. */
+  private changedAt = 0;
   private totals = new Totals(0);
 
   /** Starts collecting the views. Create the monitor before the nodes start, and call `start` afterward. */
@@ -123,6 +125,7 @@ export class MembershipMonitor implements NetworkObserver {
     if (event.kind !== 'member') return;
     const member = this.engine.find(event.member.name);
     if (member === undefined || member === node) return;
+    this.changedAt = at;
     const { totals } = this;
     totals.changes[event.reason] = (totals.changes[event.reason] ?? 0) + 1;
     const view = this.viewOf(node);
@@ -134,6 +137,16 @@ export class MembershipMonitor implements NetworkObserver {
   /** Whether every node that is up lists as alive exactly the members that it is connected to. */
   get isAccurate(): boolean {
     return this.outageCount === 0 && this.countMissing() === 0;
+  }
+
+  /** Whether a member list, a node, a fixed link or a fault has changed within the last two detection times. */
+  get hasChangedRecently(): boolean {
+    return this.engine.time.now - this.changedAt < this.marginMs;
+  }
+
+  /** Returns a number that is equal for connected nodes, and -1 for a node that is not up. */
+  componentOf(node: number): number {
+    return this.components[node] ?? NOT_UP;
   }
 
   /** Describes the first view that is wrong, or returns undefined if all views are accurate. */
@@ -207,6 +220,7 @@ export class MembershipMonitor implements NetworkObserver {
   }
 
   private updateComponents(at: number): void {
+    this.changedAt = at;
     const [before, after] = [this.components, findComponents(this.engine, this.faults)];
     // The nodes of one group were in the same component before the change, and still are. Comparing groups instead of
     // nodes avoids visiting all pairs of nodes for every crash.

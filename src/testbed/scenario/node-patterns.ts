@@ -95,7 +95,7 @@ export function hasPercentages(groups: readonly NodePatterns[]): boolean {
  * Replaces each percentage in the groups with that proportion of `names`, chosen at random. Each percentage selects at
  * least one node, and never a node that is already named or selected.
  *
- * @throws INVALID_REQUEST if no nodes are left to select.
+ * @throws INVALID_REQUEST if a percentage is 0 or no nodes are left to select.
  */
 export function resolvePercentages(
   groups: readonly NodePatterns[],
@@ -107,6 +107,7 @@ export function resolvePercentages(
   const draw = (pattern: string): NodePatterns => {
     const fraction = names.includes(pattern) ? undefined : parsePercentage(pattern);
     if (fraction === undefined) return [pattern];
+    if (fraction === 0) throw invalidRequest(`${pattern} selects no nodes; use a percentage greater than 0`);
     const free = names.filter((name) => !taken.has(name));
     if (free.length === 0) throw invalidRequest(`cannot select ${pattern} of the nodes: no eligible nodes remain`);
     const drawn = sampleInOrder(free, Math.max(1, Math.round(fraction * names.length)), random);

@@ -78,6 +78,8 @@ export class HostedNetwork {
   readonly latestOrigins: LatestOrigins;
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
   readonly crashTimes = new Map<number, number>();
+  /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. */
+  readonly stoppingNodes = new Set<number>();
   readonly lines: OutputLineStore;
   readonly tracer: UnicastTracer;
   readonly programs: ProgramPolicy;
@@ -117,7 +119,10 @@ export class HostedNetwork {
     faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
     this.latestOrigins = new LatestOrigins(engine);
     engine.observe({
-      onNodeChange: (at, node, change) => void (change === 'crashed' && this.crashTimes.set(node, at)),
+      onNodeChange: (at, node, change) => {
+        if (change === 'crashed') this.crashTimes.set(node, at);
+        if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
+      },
     });
     this.nodeRoutes = new NodeRoutes(engine, this.commands);
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);

@@ -20,13 +20,17 @@ import {
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } from '../../gen/peerster/v1/node.js';
-import { type Fault, NetworkServiceDefinition, type TimelineEntry } from '../../gen/peerster/v1alpha/network.js';
+import { type Fault, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
 import { toFaultMessage } from '../engines/fault-messages.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
+import { type FaultTargets, noteIneffectiveFaults } from '../scenario/checks/ineffective-faults.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
+import type { LinkFault } from '../scenario/faults/fault.js';
+import { isFullyConnected } from '../scenario/membership.js';
 import { collectScenarioNotes } from '../scenario/strategy.js';
-import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
+import type { TimelineAction, TimelineEntry } from '../scenario/timeline/timeline-entry.js';
+import { runToCompletion } from '../scenario/topology/incremental.js';
 import {
   admitFaults,
   admitTimeline,
@@ -79,10 +83,13 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
   return {
     createNetwork: async (request, call) => {
       const { hosted, existed } = await openOrCreateNetwork(networks, request, call);
+      // The faults of a network file are checked when the file is parsed.
+      const faults = existed || request.shape?.$case === 'networkFile' ? [] : hosted.network.scenario.links;
       return {
         network: toNetworkMessage(hosted),
         notes: [
           ...collectScenarioNotes(hosted.network.scenario),
+          ...noteFaults(hosted, faults),
           ...describeCreationWarnings(request, hosted, existed),
         ],
         existed,
@@ -158,9 +165,24 @@ const addFaults: NetworkHandler<'addFaults'> = async (hosted, request) => {
   const ids = faults.add(added);
   for (const [at, { fault }] of added.entries())
     commands.add({ $case: 'fault', value: toFaultMessage(ids[at] as string, fault) });
+  const notes = noteFaults(
+    hosted,
+    added.map(({ fault }) => fault),
+  );
   await engine.waitForFaults?.();
-  return { ids };
+  return { ids, notes };
 };
+
+/** Returns a note for each of the faults that cannot affect the network as it is now. */
+function noteFaults(hosted: HostedNetwork, faults: readonly LinkFault[]): string[] {
+  return faults.length === 0 ? [] : runToCompletion(noteIneffectiveFaults(faults, [], faultTargetsOf(hosted)));
+}
+
+function faultTargetsOf({ engine, network: { scenario } }: HostedNetwork): FaultTargets {
+  return isFullyConnected(scenario) || scenario.mobility !== undefined
+    ? { names: engine.names.filter((_, node) => engine.state(node) !== 'removed') }
+    : { names: engine.names, neighborsOf: (node) => engine.neighbors(node) };
+}
 
 const healFaults: NetworkHandler<'healFaults'> = async ({ engine, faults, commands }, { ids }) => {
   const healed = faults.heal(ids);
@@ -181,19 +203,29 @@ function describeFault({ faults }: HostedNetwork, fault: ActiveFault): Fault {
 const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, deferValidation }) => {
   // A replay may be empty, but a timeline may not.
   if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries');
-  const end = deferValidation
-    ? scheduleCommands(hosted, admitTimeline(hosted, readReplay(hosted.engine, entries, hosted.random)))
-    : await scheduleValidated(hosted, entries);
-  return { endTime: toDuration(end) };
+  const { engine, random } = hosted;
+  const noteTimeline = (timeline: readonly TimelineEntry[]) =>
+    runInTimeSlices(noteIneffectiveFaults([], timeline, faultTargetsOf(hosted)), {
+      signal: hosted.closing,
+      loop: hosted.memory.loop,
+    });
+  if (deferValidation) {
+    const commands = admitTimeline(hosted, readReplay(engine, entries, random));
+    const endTime = toDuration(scheduleCommands(hosted, commands));
+    const actions = commands.flatMap(({ at, action }) => (action === 'settle' ? [] : [{ at, action }]));
+    return { endTime, notes: await noteTimeline(actions) };
+  }
+  const timeline = admitTimeline(hosted, readTimeline(engine, entries, random));
+  const endTime = toDuration(await scheduleValidated(hosted, timeline));
+  return { endTime, notes: await noteTimeline(timeline) };
 };
 
 /**
  * Validates and schedules a timeline. In virtual time, the steps are scheduled exactly as in a replay, so that the run
  * and its replay cannot diverge.
  */
-async function scheduleValidated(hosted: HostedNetwork, entries: readonly TimelineEntry[]): Promise<number> {
-  const { engine, random, network } = hosted;
-  const timeline = admitTimeline(hosted, readTimeline(engine, entries, random));
+async function scheduleValidated(hosted: HostedNetwork, timeline: readonly TimelineEntry[]): Promise<number> {
+  const { engine, network } = hosted;
   if (!engine.time.isVirtual) return network.timeline.scheduleTimeline(timeline);
   const planned = await hosted.runExclusively(() =>
     runInTimeSlices(network.timeline.planIncrementally(timeline), { signal: hosted.closing, loop: hosted.memory.loop }),

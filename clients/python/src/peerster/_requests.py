@@ -95,8 +95,9 @@ def links_across(groups: Iterable[Nodes], one_way: bool) -> npb.LinkSelection:
     selections = [nodes(group) for group in groups]
     if not selections:
         raise ValueError('a partition requires at least one group, for example partition(["n1", "n2"])')
-    # The server assigns a node to the first group that names it, so a trailing "*" selects the remaining nodes.
-    remainder = [] if selections[-1].all else [nodes("*")]
+    # In a partition, a group of all nodes gets only the nodes that no other group selects.
+    has_remainder = any(not each.count and (each.all or "*" in each.names) for each in selections)
+    remainder = [] if has_remainder else [nodes("*")]
     return npb.LinkSelection(groups=[*selections, *remainder], one_way=one_way)
 
 

@@ -322,11 +322,12 @@ export async function heal({ networks, network }: HandlerContext, words: readonl
 }
 
 async function addFault(
-  { networks, network, flags: { id = '', for: durationText } }: HandlerContext<CommonFaultFlags>,
+  { networks, network, io, flags: { id = '', for: durationText } }: HandlerContext<CommonFaultFlags>,
   fault: api.DeepPartial<api.Fault>,
 ): Promise<HandlerOutput> {
   const duration = durationText === undefined ? undefined : toDuration(parseDurationMs(durationText, '--for'));
-  const { ids } = await networks.addFaults({ network, faults: [{ ...fault, id, duration }] });
+  const { ids, notes } = await networks.addFaults({ network, faults: [{ ...fault, id, duration }] });
+  for (const note of notes) io.err(`note: ${note}\n`);
   return [ids[0], `injected: ${ids[0]}`];
 }
 

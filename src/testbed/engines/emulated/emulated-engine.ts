@@ -507,6 +507,10 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     return this.stdioNodes?.at(index);
   }
 
+  hasSavedLog(index: number): boolean {
+    return this.logDisks?.of(index)?.isSavingEntries !== true;
+  }
+
   failureOf(index: number): string | undefined {
     return this.externalNode(index)?.failure;
   }

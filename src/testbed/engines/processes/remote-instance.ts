@@ -120,6 +120,17 @@ export abstract class RemoteInstance implements NodeInstance {
     return addresses;
   }
 
+  async fetchMembers(signal: AbortSignal): Promise<readonly Member[]> {
+    const members: Member[] = [];
+    let pageToken = '';
+    do {
+      const page = await this.connection.node.listMembers({ pageToken }, { signal });
+      members.push(...page.members.map(fromApiMember));
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+    return members;
+  }
+
   /**
    * Makes a call to the node, and throws TIMED_OUT if the node does not respond in time. Without the timeout, a hung
    * process would block all later commands, including the command that stops it.

@@ -82,6 +82,8 @@ export interface NodeInstance {
   removePeer(address: string): Promise<void>;
   /** Returns the addresses (ip:port) of the node's peers. Absent for external nodes, whose peers are inferred. */
   listPeers?(): Promise<readonly string[]>;
+  /** Requests the node's member list. Present only for built-in nodes in other processes. */
+  fetchMembers?(signal: AbortSignal): Promise<readonly Member[]>;
   /** Replaces the set of event kinds that the node reports. Resolves when the subscription is active. */
   subscribe(kinds: ReadonlySet<EventKind>): Promise<void>;
   pause(): Promise<void>;

@@ -3,6 +3,7 @@
 // `SocketEngine` implements the node lifecycle and the link commands. Subclasses start the node instances, and a
 // `SocketLinks` implementation (by default the UDP proxy) carries the datagrams and applies the faults. Commands that
 // involve the same node run in submission order. Closing the engine releases all nodes and temporary files.
+
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -12,6 +13,7 @@ import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
+import type { Member } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { createClusterKeyFile } from '../../../node/cluster-key-file.js';
 import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
@@ -349,6 +351,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   uiAddress(node: number): string | undefined {
     return this.slotOf(node).instance?.uiAddress;
+  }
+
+  async fetchMembers(node: number, signal: AbortSignal): Promise<readonly Member[] | undefined> {
+    return this.slotOf(node).instance?.fetchMembers?.(signal);
   }
 
   externalNode(node: number): ExternalNode | undefined {

@@ -14,12 +14,11 @@ import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '..
 import { catchError } from '../catch-error.js';
 import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
-import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
-import { createMatcher, describeLinks } from '../faults/link-selector.js';
+import { checkAttachedFault, describeFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../node-name.js';
-import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
+import { formatNames, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
 import {
   checkEngine,
@@ -38,6 +37,7 @@ import type { Links } from '../topology/links.js';
 import { resolveLinksIncrementally } from '../topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
+import { type FaultTargets, noteIneffectiveFaults } from './ineffective-faults.js';
 import { membershipProblems } from './membership.js';
 import {
   assignmentProblems,
@@ -301,11 +301,15 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
 
 /** Returns the names of the nodes in a scenario, including nodes that join later. */
 function namesOf(scenario: Scenario): string[] {
-  const named = [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
-  // Nodes that join through the same churn model have similar names, so checking patterns against the first one is
-  // enough.
-  const joined = scenario.churn.flatMap((each) => (each.kind === 'joins' ? [`${each.prefix}1`] : []));
-  return [...named, ...joined];
+  return [...[...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name), ...joiningNames(scenario)];
+}
+
+/**
+ * Returns one name for each churn model that adds nodes. The nodes of one model have similar names, so checking patterns
+ * against the first one is enough.
+ */
+function joiningNames({ churn }: Scenario): string[] {
+  return churn.flatMap((each) => (each.kind === 'joins' ? [`${each.prefix}1`] : []));
 }
 
 /** Yields the problems of one assertion. `requirements` lists the requirement IDs that can be checked from traffic. */
@@ -462,17 +466,35 @@ export function hasBuiltInNodes({ programs, nodes }: Scenario): boolean {
  * @param links The initial links, or undefined if the topology was not generated or does not restrict traffic.
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
-  for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
-  if (links === undefined || hasChangingLinks(scenario) || isFullyConnected(scenario)) return;
-  const faults = [
-    ...scenario.links,
-    ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : [])),
-  ];
-  for (const [at, fault] of faults.entries()) {
-    if (!isOnSomeLink(fault, scenario, links))
-      addNote(`the ${describeFault(fault.fault)} has no effect because there are no links ${describeLinks(fault.on)}`);
-    yield { unit: 'commands', count: at + 1 };
-  }
+  const { mobility, churn, timeline, nodes } = scenario;
+  const hasJoins = churn.some(({ kind }) => kind === 'joins');
+  const isAnyLinkPossible = links === undefined || mobility !== undefined || hasJoins || isFullyConnected(scenario);
+  const targets: FaultTargets = isAnyLinkPossible
+    ? { names: [...nodes.map(({ name }) => name), ...joiningNames(scenario)] }
+    : {
+        names: nodes.map(({ name }) => name),
+        neighborsOf: (node) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at)),
+      };
+  const faultNotes = yield* noteIneffectiveFaults(scenario.links, timeline, targets);
+  const late = [...lateMovement(scenario), ...lateChurn(scenario), ...lateFaults(scenario)];
+  for (const note of [...late, ...faultNotes, ...ineffectiveDiskFaults(scenario)]) addNote(note);
+}
+
+function* lateFaults(scenario: Scenario): Generator<string> {
+  const end = latestEndTimeMs(scenario);
+  for (const { at, action } of scenario.timeline)
+    if (action.do === 'fault' && at === end)
+      yield `the ${describeFault(action.fault.fault)} has no effect because it starts when the run ends (${end} ms)`;
+}
+
+function* ineffectiveDiskFaults({ storage, timeline, churn }: Scenario): Generator<string> {
+  if (storage === undefined) return;
+  if (storage.bitFlips > 0 && storage.powerLoss === 0)
+    yield '"bitFlips" has no effect because bits flip only in a power failure; set "powerLoss"';
+  const mayRestart =
+    storage.syncErrors > 0 || churn.length > 0 || timeline.some(({ action }) => action.do === 'restart');
+  if (storage.powerLoss > 0 && !mayRestart)
+    yield '"powerLoss" has no effect unless a node crashes and restarts, and the file restarts no node';
 }
 
 /**
@@ -492,7 +514,11 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
 
 function* lateChurn(scenario: Scenario): Generator<string> {
   for (const churn of scenario.churn) {
-    if (churn.kind !== 'trace') continue;
+    if (churn.kind !== 'trace') {
+      if (churn.from >= latestEndTimeMs(scenario))
+        yield `churn that starts at ${churn.from} ms has no effect because the run has ended by then`;
+      continue;
+    }
     const end = Math.min(churn.until, latestEndTimeMs(scenario)) - churn.from;
     yield* noteLateEvents('churn trace events', churn.entries, end, 'churn');
   }
@@ -507,28 +533,6 @@ function* noteLateEvents(
   const late = all.filter(({ at }) => at > end);
   if (late.length > 0)
     yield `${late.length} of ${all.length} ${what} have no effect because ${ending} ends at ${end} ms; the first of them is at ${late[0]?.at} ms`;
-}
-
-function hasChangingLinks({ mobility, churn, timeline }: Scenario): boolean {
-  return (
-    mobility !== undefined ||
-    churn.some(({ kind }) => kind === 'joins') ||
-    timeline.some(({ action }) => action.do === 'link' || action.do === 'add')
-  );
-}
-
-function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boolean {
-  const matcher = createMatcher(on);
-  if (matcher === undefined || (on.links !== 'all' && hasPercentages(on.groups))) return true;
-  for (const [node, { name }] of nodes.entries()) matcher.addNode(node, name);
-  for (let node = 0; node < links.nodes; node++) {
-    if (!matcher.includesNode(node)) continue;
-    for (let at = 0; at < links.degree(node); at++) {
-      const neighbor = links.neighbor(node, at);
-      if (matcher.matches(node, neighbor) || matcher.matches(neighbor, node)) return true;
-    }
-  }
-  return false;
 }
 
 /**

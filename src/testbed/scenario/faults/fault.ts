@@ -62,6 +62,8 @@ interface Behavior<V> {
   describe(value: V): string;
   /** Returns the long-run fraction of datagrams that the fault drops. If this method is absent, the fraction is 0. */
   lossRate?(value: V): number;
+  /** Reports whether the parameters leave every datagram unchanged, for example a probability of 0. */
+  isNeutral?(value: V): boolean;
   /** Whether the shrinker treats the fault as one that only slows down delivery and does not prevent it. */
   readonly isHarmless?: boolean;
   /** Returns the replacement faults that the shrinker can try, simplest first. */
@@ -90,6 +92,9 @@ function withDistributions<const D extends Distributions>(
 ): FaultDefinition<Distributed<D>> {
   return { distributions, ...behavior };
 }
+
+/** Size of the largest IPv4 packet (RFC 791). */
+const MAX_IP_PACKET_BYTES = 65_535;
 
 const DELAYS = {
   constant: {
@@ -140,6 +145,7 @@ export const FAULT_KINDS = {
     description: 'Drops each packet independently with the given probability.',
     effect: ({ probability }, random) => ({ rule: loss(probability, random) }),
     describe: ({ probability }) => `${writeFraction(probability)} packet loss`,
+    isNeutral: ({ probability }) => probability === 0,
     lossRate: ({ probability }) => probability,
     simpler: () => ['linkFailure'],
   }),
@@ -164,6 +170,8 @@ export const FAULT_KINDS = {
       return { rule: (from, to) => (losses.chance(isBad(from, to) ? lossWhenBad : lossWhenGood) ? DROP : PASS) };
     },
     describe: () => 'burst loss',
+    isNeutral: ({ goodToBad, lossWhenGood, lossWhenBad }) =>
+      lossWhenGood === 0 && (goodToBad === 0 || lossWhenBad === 0),
     lossRate: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }) => {
       const bad = badStateFraction(goodToBad, badToGood);
       return bad * lossWhenBad + (1 - bad) * lossWhenGood;
@@ -183,6 +191,7 @@ export const FAULT_KINDS = {
       'Drops packets that exceed the given size, including 28 bytes of IP and UDP headers, like a path that drops IP fragments.',
     effect: ({ bytes }) => ({ rule: (_from, _to, size) => (size + IP_UDP_HEADER_BYTES > bytes ? DROP : PASS) }),
     describe: ({ bytes }) => `MTU of ${bytes} bytes`,
+    isNeutral: ({ bytes }) => bytes >= MAX_IP_PACKET_BYTES,
   }),
   slow: withParameters({
     fields: {
@@ -212,6 +221,7 @@ export const FAULT_KINDS = {
     },
     describe: ({ delay, packetsPerSecond }) =>
       `slowdown${delay === 0 ? '' : ` of ${writeDuration(delay)}`}${packetsPerSecond === 0 ? '' : ` (${packetsPerSecond} packets per second)`}`,
+    isNeutral: ({ delay, packetsPerSecond }) => delay === 0 && packetsPerSecond === 0,
     problem: ({ packetsPerSecond }, on) => {
       if (on.links === 'all') return undefined;
       if (on.groups.length > 1)
@@ -245,6 +255,7 @@ export const FAULT_KINDS = {
     isHarmless: true,
     effect: (delay, random) => ({ rule: delayRule(delay, random) }),
     describe: (delay) => `delay of ${describeDelay(delay)}`,
+    isNeutral: (delay) => Object.values(delay).every((value) => typeof value !== 'number' || value === 0),
     simpler: (delay) =>
       delay.distribution === 'constant'
         ? []
@@ -259,6 +270,7 @@ export const FAULT_KINDS = {
     description: 'Delivers an extra copy of a packet with the given probability.',
     effect: ({ probability }, random) => ({ copies: duplication(probability, random) }),
     describe: ({ probability }) => `${writeFraction(probability)} packet duplication`,
+    isNeutral: ({ probability }) => probability === 0,
     simpler: withProbabilityOne,
   }),
   corruption: withParameters({
@@ -270,6 +282,7 @@ export const FAULT_KINDS = {
       return { changeOf: () => (random.chance(probability) ? flip : undefined) };
     },
     describe: ({ probability }) => `${writeFraction(probability)} packet corruption`,
+    isNeutral: ({ probability }) => probability === 0,
     lossRate: ({ probability }) => probability,
     simpler: withProbabilityOne,
   }),

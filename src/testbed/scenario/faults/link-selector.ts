@@ -25,7 +25,7 @@ type MarkTest = (from: number, to: number) => boolean;
 export interface LinkSelectorDefinition {
   /**
    * Number of node groups that the selector takes. If undefined, it takes two or more groups, and each node belongs to
-   * the first group that matches it.
+   * at most one of them (see `groupNumbers`).
    */
   readonly groups?: 1 | 2;
   /** Whether the selector includes only one direction of a link. */
@@ -80,7 +80,8 @@ export const LINK_SELECTOR_KINDS = {
   },
   across: {
     isOneWay: false,
-    description: 'Links between different groups. Use "*" as the last group to select all remaining nodes.',
+    description:
+      'Links between different groups. Names take precedence over patterns, and "*" selects all remaining nodes.',
     selects: (from, to) => from > 0 && to > 0 && from !== to,
     describe: describeBetween,
   },
@@ -145,6 +146,15 @@ export class LinkMatcher {
     return this.test(this.marks[from] as number, this.marks[to] as number);
   }
 
+  /** Reports whether the selector would match a link if all nodes were linked to each other. */
+  matchesAnyPair(): boolean {
+    const counts = new Map<number, number>();
+    for (const mark of this.marks) counts.set(mark, (counts.get(mark) ?? 0) + 1);
+    for (const [from, count] of counts)
+      for (const to of counts.keys()) if ((from !== to || count > 1) && this.test(from, to)) return true;
+    return false;
+  }
+
   /** Reports whether the node belongs to any group of the selector. */
   includesNode(node: number): boolean {
     return (this.marks[node] as number) > 0;
@@ -168,19 +178,19 @@ function bothMarks([first = [], second = []]: readonly NodePatterns[]): (name: s
 }
 
 /**
- * Returns a function that maps a node name to the 1-based index of the first group that matches it, or to 0 if no group
- * matches.
+ * Returns a function that maps a node name to the 1-based index of its group, or to 0 if no group matches. A node
+ * belongs to the group that names it, or else to the first group with a matching pattern. The pattern `*` comes last.
  */
 function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number {
   const numbers = new Map(
     groups.flatMap((patterns, at) => patterns.map((name) => [name, at + 1] as const)).toReversed(),
   );
-  const withGlobs = [...groups.entries()].filter(([, patterns]) => patterns.some(isGlob));
-  return (name) => {
-    const number = numbers.get(name) ?? 0;
-    const at = withGlobs.find(([, patterns]) => matchesPatterns(patterns, name))?.[0];
-    return at === undefined || (number > 0 && number <= at) ? number : at + 1;
-  };
+  const withGlobs = groups
+    .map((patterns, at) => ({ number: at + 1, globs: patterns.filter((each) => isGlob(each) && each !== '*') }))
+    .filter(({ globs }) => globs.length > 0);
+  const remainder = numbers.get('*') ?? 0;
+  return (name) =>
+    numbers.get(name) ?? withGlobs.find(({ globs }) => matchesPatterns(globs, name))?.number ?? remainder;
 }
 
 /** Maximum number of node names that are listed in an error message. */

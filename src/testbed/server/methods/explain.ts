@@ -28,8 +28,9 @@ import { type Diagnosis, type FileLookup, formatPath, UnicastDiagnoser } from '.
 import type { TracedDownload, TracedMessage } from '../../checker/unicast-tracer.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { resolveNodeIndex } from '../select-nodes.js';
+import { Settlement } from '../settlement.js';
 import { findPendingRumor, reportStalls } from '../stalled-watch.js';
-import { explainMissingRumors } from './run-until.js';
+import { explainNetwork, explainRumor } from './run-until.js';
 
 /** Maximum number of private messages, and of downloads, in a response. The most recent ones are listed. */
 const MAX_LISTED = 20;
@@ -47,15 +48,17 @@ const endedDownloads = new WeakMap<TracedDownload, readonly api.Delivery[]>();
 export const explain: NetworkHandler<'explain'> = async (hosted, { rumor, privateMessage, download }, call) => {
   if ([rumor, privateMessage, download].filter((subject) => subject !== undefined).length > 1)
     throw invalidRequest('specify at most one of "rumor", "private_message" and "download"');
-  if (rumor !== undefined) return explainMissingRumors(hosted, rumor);
+  if (rumor !== undefined) return explainRumor(hosted, rumor);
   if (privateMessage !== undefined) return explainMessages(hosted, privateMessage, call);
   if (download !== undefined) return explainDownloads(hosted, download, call);
+  const settlement = new Settlement(hosted);
+  await settlement.refresh(call.signal);
   const deliveries = findUndeliveredMessages(hosted, call, () => true, MAX_LISTED);
   const downloads = [...hosted.tracer.downloads.values()].filter(
     (each) => !endedDownloads.get(each)?.every(hasArrived),
   );
   deliveries.push(...(await describeDownloads(hosted, downloads, call)).filter((each) => !hasArrived(each)));
-  const rumors = explainMissingRumors(hosted, undefined);
+  const rumors = explainNetwork(hosted, settlement);
   return { ...rumors, description: [rumors.description, ...deliveries.map(descriptionOf)].join('\n'), deliveries };
 };
 
@@ -214,8 +217,8 @@ interface RoutedCall {
 }
 
 /**
- * Wraps the route to a node, or to all nodes if `node` is undefined. The wrapper records private messages and
- * downloads, and explains why a download failed or why a wait for a message returned nothing or has stalled.
+ * Wraps the route to a node, or to all nodes if `node` is undefined. The wrapper records private messages,
+ * downloads and shutdowns, and explains why a download failed or why a wait for a message returned nothing or stalled.
  */
 export function withExplanations(
   hosted: HostedNetwork,
@@ -230,7 +233,7 @@ export function withExplanations(
       if (path.endsWith('/WatchRumors')) return explainStalledWatch(routed, tryDecode(WatchRumorsRequest, bytes));
       if (path.endsWith('/SendMessage')) return recordMessage(routed, tryDecode(SendMessageRequest, bytes));
       if (path.endsWith('/DownloadFile')) return recordDownload(routed, tryDecode(DownloadFileRequest, bytes));
-      return routed.forward();
+      return path.endsWith('/Shutdown') ? recordShutdown(routed) : routed.forward();
     },
   };
 }
@@ -292,6 +295,20 @@ async function* recordMessage({ hosted, node, call, forward }: RoutedCall, reque
     yield* forward();
   } catch (error) {
     if (!hasReason(error, 'NO_ROUTE', call) && !call.signal.aborted) forget();
+    throw error;
+  }
+}
+
+/** Records that a node is stopping, because Shutdown returns before the node has left its cluster and exited. */
+async function* recordShutdown({ hosted, node, forward }: RoutedCall) {
+  const index = node === undefined ? undefined : hosted.engine.find(resolveName(hosted, node));
+  if (index === undefined) return yield* forward();
+  hosted.stoppingNodes.add(index);
+  try {
+    yield* forward();
+  } catch (error) {
+    const isDraining = hosted.engine.control(index)?.query((each) => each.isDraining) === true;
+    if (!isDraining) hosted.stoppingNodes.delete(index);
     throw error;
   }
 }

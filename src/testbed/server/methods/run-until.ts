@@ -26,6 +26,7 @@ import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { resolveNodeIndex, selectNodes } from '../select-nodes.js';
+import { Settlement } from '../settlement.js';
 import { readEventFilter } from '../watch-network.js';
 
 /** Default timeout of a wait, in milliseconds of network time. */
@@ -48,14 +49,16 @@ export const advance: NetworkHandler<'advance'> = async (hosted, { duration }, {
 /** Waits until a condition is met or the timeout expires. Throws INVALID_REQUEST, UNKNOWN_NODE or CLOSED. */
 export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { signal }) => {
   const timeoutMs = request.timeout === undefined ? DEFAULT_TIMEOUT_MS : toMilliseconds(request.timeout, 'timeout');
-  if (request.condition?.$case === 'converged') await waitForReportedVectors(hosted.engine, timeoutMs, signal);
-  const isMet = await wait(hosted, conditionOf(hosted, request), timeoutMs, signal);
+  const { condition } = request;
+  const isMet = await (condition?.$case === 'converged'
+    ? waitUntilConverged(hosted, new Settlement(hosted), timeoutMs, signal)
+    : wait(hosted, conditionOf(hosted, condition), timeoutMs, signal));
   return { conditionMet: isMet, time: toDuration(hosted.engine.time.now) };
 };
 
 /**
  * Waits until the network has converged. After the timeout, or shortly before the call's deadline, throws TIMED_OUT
- * with an explanation of the missing rumors. Can also throw INVALID_REQUEST or CLOSED.
+ * with an explanation of what has not settled. Can also throw INVALID_REQUEST or CLOSED.
  */
 export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, { timeout }, call) => {
   const { engine, network } = hosted;
@@ -65,22 +68,25 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
         ? DEFAULT_TIMEOUT_MS
         : Number.POSITIVE_INFINITY
       : toMilliseconds(timeout, 'timeout');
-  const { holds } = convergedCondition(hosted);
+  const settlement = new Settlement(hosted);
+  let hasConverged = false;
   const deadline = new AbortController();
   const cancelDeadline = scheduleBeforeDeadline(call, () => deadline.abort());
   try {
     const signal = AbortSignal.any([call.signal, deadline.signal]);
-    await waitForReportedVectors(engine, timeoutMs, signal);
-    await wait(hosted, { holds }, timeoutMs, signal);
+    hasConverged = await waitUntilConverged(hosted, settlement, timeoutMs, signal);
   } catch (error) {
     if (!deadline.signal.aborted) throw error;
   } finally {
     cancelDeadline();
   }
-  if (!holds())
+  // A short deadline can abort the wait before its first check.
+  hasConverged ||=
+    deadline.signal.aborted && makeConvergenceCheck(engine, network.convergenceTarget)() && settlement.isSettled;
+  if (!hasConverged)
     throw new PeersterError(
       'TIMED_OUT',
-      `the network has not converged: ${explainMissingRumors(hosted, undefined).description}`,
+      `the network has not converged: ${explainNetwork(hosted, settlement).description}`,
     );
   const versionVector = [...network.convergenceTarget.nextIds()].map(([origin, nextId]) => ({
     ...splitOrigin(origin),
@@ -111,10 +117,11 @@ async function wait(
   }
 }
 
-function conditionOf(hosted: HostedNetwork, { condition }: api.RunUntilRequest): WaitCondition {
+function conditionOf(
+  hosted: HostedNetwork,
+  condition: Exclude<api.RunUntilRequest['condition'], { $case: 'converged' }>,
+): WaitCondition {
   switch (condition?.$case) {
-    case 'converged':
-      return convergedCondition(hosted);
     case 'delivered':
       return vectorCondition(hosted, condition.value);
     case 'event':
@@ -124,10 +131,32 @@ function conditionOf(hosted: HostedNetwork, { condition }: api.RunUntilRequest):
   }
 }
 
-/** Creates a condition that is met when all running nodes have the same rumors, and accurate member lists if any. */
-function convergedCondition({ engine, network }: HostedNetwork): WaitCondition {
+/** Interval between checks of whether a network on real sockets has settled, in milliseconds. */
+const SETTLEMENT_POLL_MS = 25;
+
+/** Waits until all running nodes have the same rumors and everything else has settled. Returns false on a timeout. */
+async function waitUntilConverged(
+  hosted: HostedNetwork,
+  settlement: Settlement,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { engine, network } = hosted;
+  const { time } = engine;
   const haveSameRumors = makeConvergenceCheck(engine, network.convergenceTarget);
-  return { holds: () => haveSameRumors() && network.members?.isAccurate !== false };
+  const holds = (): boolean => haveSameRumors() && settlement.isSettled;
+  if (time.isVirtual) return wait(hosted, { holds }, timeoutMs, signal);
+  await waitForReportedVectors(engine, timeoutMs, signal);
+  const end = time.now + timeoutMs;
+  const mayHold = (): boolean => haveSameRumors() && network.members?.isAccurate !== false;
+  while (await wait(hosted, { holds: mayHold }, Math.max(0, end - time.now), signal)) {
+    await settlement.refresh(signal);
+    signal.throwIfAborted();
+    if (holds()) return true;
+    if (time.now >= end) break;
+    await wait(hosted, NEVER, SETTLEMENT_POLL_MS, signal);
+  }
+  return false;
 }
 
 /** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
@@ -212,29 +241,23 @@ const MAX_LISTED = 100;
 /** Maximum number of replicas to name in each entry. */
 const MAX_REPLICAS = 10;
 
-/**
- * Explains why a node is missing a rumor or, without `rumor`, why the network has not converged. Throws UNKNOWN_NODE or
- * INVALID_REQUEST.
- */
-export function explainMissingRumors(hosted: HostedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
-  return rumor === undefined ? explainNetwork(hosted) : explainRumor(hosted, rumor);
-}
-
-function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
+/** Explains why the network has not converged. */
+export function explainNetwork(hosted: HostedNetwork, settlement: Settlement): api.ExplainResponse {
   const { missing, total, totalAtLiveNodes } = findMissingRumors(hosted.network, MAX_LISTED);
   const messages = toMessages(hosted, missing);
   const rumors = total === 0 ? 'every node has every rumor' : formatMissing(messages, total);
-  const inaccuracy = hosted.network.members?.describeInaccuracy();
+  const unsettled = settlement.describe();
   return {
-    converged: totalAtLiveNodes === 0 && inaccuracy === undefined,
-    description: inaccuracy === undefined ? rumors : `${rumors}${total === 0 ? ', but ' : '\n'}${inaccuracy}`,
+    converged: totalAtLiveNodes === 0 && unsettled === undefined,
+    description: unsettled === undefined ? rumors : `${rumors}${total === 0 ? ', but ' : '\n'}${unsettled}`,
     missing: messages,
     missingCount: BigInt(total),
     deliveries: [],
   };
 }
 
-function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api.ExplainResponse {
+/** Explains why a node is missing a rumor. Throws UNKNOWN_NODE or INVALID_REQUEST. */
+export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api.ExplainResponse {
   const { id, node: name } = rumor;
   const origin = hosted.latestOrigins.resolve(rumor);
   const { engine, network } = hosted;

@@ -310,14 +310,7 @@ class Network:
             storage=storage,
         )
         request.name, request.open_existing = name, True
-        network = await cls.create(address, request, tls=tls, token=token)
-        try:
-            for note in network.notes:
-                warnings.warn(note, stacklevel=2)
-        except Warning:  # The caller treats warnings as errors.
-            await network.close()
-            raise
-        return network
+        return await cls.create(address, request, tls=tls, token=token)
 
     def __repr__(self) -> str:
         seed = "" if self.seed is None else f" seed={self.seed}"
@@ -526,6 +519,8 @@ class Network:
     async def add_faults(self, *faults: pb.Fault) -> list[str]:
         """Injects faults and returns their IDs, which can be passed to ``heal``.
 
+        A fault that cannot affect any packet causes a Python warning.
+
         Args:
             *faults: Faults created by the functions in ``peerster.faults``.
 
@@ -533,7 +528,9 @@ class Network:
             await network.add_faults(faults.loss(0.2), faults.delay(0.05, at="n1"))
         """
         request = pb.AddFaultsRequest(network=self.name, faults=faults)
-        return list((await self._call(self._rpc.AddFaults, request)).ids)
+        response = await self._call(self._rpc.AddFaults, request)
+        _warn_about(response.notes)
+        return list(response.ids)
 
     async def partition(self, *groups: Nodes, one_way: bool = False) -> str:
         """Partitions the network so that no packets travel between different groups.
@@ -578,7 +575,8 @@ class Network:
         Raises:
             PeersterError: INVALID_REQUEST if the entries contradict each other.
         """
-        await self._call(self._rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, entries=entries))
+        request = pb.RunTimelineRequest(network=self.name, entries=entries)
+        _warn_about((await self._call(self._rpc.RunTimeline, request)).notes)
 
     async def advance(self, duration: Seconds) -> float:
         """Runs the network for the given amount of time. An emulated network runs as fast as possible.
@@ -593,7 +591,11 @@ class Network:
         return (await self._call(self._rpc.Advance, request, timeout=None)).time.ToTimedelta().total_seconds()
 
     async def await_converged(self, timeout: Seconds = 60.0) -> dict[str, int]:
-        """Waits until every running or paused node has every rumor that any of those nodes has.
+        """Waits until the network has settled.
+
+        Every running or paused node then has every rumor that any of those nodes has, watches can deliver those
+        rumors, and no private message is in flight. With membership, member states and tags are up to date, and the
+        nodes have found their neighbors. To wait for a condition of your application, use an event loop.
 
         Args:
             timeout: Maximum time to wait, in seconds of network time.
@@ -602,7 +604,7 @@ class Network:
             The version vector that the nodes share.
 
         Raises:
-            PeersterError: TIMED_OUT if the network does not converge. The message explains which rumors are missing.
+            PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.
         """
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
         response = await self._call(self._rpc.AwaitConverged, request, timeout=None)
@@ -797,6 +799,7 @@ class Network:
             self.notes = list(response.notes)
             self._metadata = build_metadata(self._credentials.token, network=self.name)
             await self.node_statuses()
+            _warn_about(self.notes, stacklevel=3)
         except BaseException:
             await self.close()
             raise
@@ -806,3 +809,9 @@ class Network:
         self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
     ) -> Out:
         return await call(method, request, self._metadata, timeout)
+
+
+def _warn_about(notes: Sequence[str], stacklevel: int = 2) -> None:
+    """Issues the server's notes as warnings. ``stacklevel`` is relative to the caller."""
+    for note in notes:
+        warnings.warn(note, stacklevel=stacklevel + 1)

@@ -311,14 +311,7 @@ class Network:
             storage=storage,
         )
         request.name, request.open_existing = name, True
-        network = cls.create(address, request, tls=tls, token=token)
-        try:
-            for note in network.notes:
-                warnings.warn(note, stacklevel=2)
-        except Warning:  # The caller treats warnings as errors.
-            network.close()
-            raise
-        return network
+        return cls.create(address, request, tls=tls, token=token)
 
     def __repr__(self) -> str:
         seed = "" if self.seed is None else f" seed={self.seed}"
@@ -527,6 +520,8 @@ class Network:
     def add_faults(self, *faults: pb.Fault) -> list[str]:
         """Injects faults and returns their IDs, which can be passed to ``heal``.
 
+        A fault that cannot affect any packet causes a Python warning.
+
         Args:
             *faults: Faults created by the functions in ``peerster.faults``.
 
@@ -534,7 +529,9 @@ class Network:
             network.add_faults(faults.loss(0.2), faults.delay(0.05, at="n1"))
         """
         request = pb.AddFaultsRequest(network=self.name, faults=faults)
-        return list((self._call(self._rpc.AddFaults, request)).ids)
+        response = self._call(self._rpc.AddFaults, request)
+        _warn_about(response.notes)
+        return list(response.ids)
 
     def partition(self, *groups: Nodes, one_way: bool = False) -> str:
         """Partitions the network so that no packets travel between different groups.
@@ -579,7 +576,8 @@ class Network:
         Raises:
             PeersterError: INVALID_REQUEST if the entries contradict each other.
         """
-        self._call(self._rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, entries=entries))
+        request = pb.RunTimelineRequest(network=self.name, entries=entries)
+        _warn_about((self._call(self._rpc.RunTimeline, request)).notes)
 
     def advance(self, duration: Seconds) -> float:
         """Runs the network for the given amount of time. An emulated network runs as fast as possible.
@@ -594,7 +592,11 @@ class Network:
         return (self._call(self._rpc.Advance, request, timeout=None)).time.ToTimedelta().total_seconds()
 
     def await_converged(self, timeout: Seconds = 60.0) -> dict[str, int]:
-        """Waits until every running or paused node has every rumor that any of those nodes has.
+        """Waits until the network has settled.
+
+        Every running or paused node then has every rumor that any of those nodes has, watches can deliver those
+        rumors, and no private message is in flight. With membership, member states and tags are up to date, and the
+        nodes have found their neighbors. To wait for a condition of your application, use an event loop.
 
         Args:
             timeout: Maximum time to wait, in seconds of network time.
@@ -603,7 +605,7 @@ class Network:
             The version vector that the nodes share.
 
         Raises:
-            PeersterError: TIMED_OUT if the network does not converge. The message explains which rumors are missing.
+            PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.
         """
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
         response = self._call(self._rpc.AwaitConverged, request, timeout=None)
@@ -798,6 +800,7 @@ class Network:
             self.notes = list(response.notes)
             self._metadata = build_metadata(self._credentials.token, network=self.name)
             self.node_statuses()
+            _warn_about(self.notes, stacklevel=3)
         except BaseException:
             self.close()
             raise
@@ -807,3 +810,9 @@ class Network:
         self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
     ) -> Out:
         return call(method, request, self._metadata, timeout)
+
+
+def _warn_about(notes: Sequence[str], stacklevel: int = 2) -> None:
+    """Issues the server's notes as warnings. ``stacklevel`` is relative to the caller."""
+    for note in notes:
+        warnings.warn(note, stacklevel=stacklevel + 1)

@@ -222,7 +222,7 @@ const entrySchema = variant(
     ...FAULT_SCHEMAS,
     partition: partitionKind(
       'across',
-      'Drops all packets between the given groups. Use "*" as the last group to select all remaining nodes.',
+      'Drops all packets between the given groups. Names take precedence over patterns, and "*" selects all remaining nodes.',
     ),
     oneWayPartition: partitionKind(
       'oneWayAcross',

@@ -1,0 +1,92 @@
+// The conditions of convergence other than having the same rumors: accurate member lists, completed shutdowns, saved
+// messages, and no private message in flight. AwaitConverged in network.proto describes them for users.
+
+import type { Member } from '../../core/protocol/member.js';
+import { timeoutSignal } from '../../node/udp/system-clock.js';
+import { isInTransit } from '../checker/undelivered.js';
+import { createTrueForAllIndexesCheck } from '../engines/convergence.js';
+import type { HostedNetwork } from './hosted-network.js';
+import { MemberAgreement, type MemberView } from './member-agreement.js';
+
+/** Time to wait for the member list of a node in another process, in milliseconds. */
+const LIST_TIMEOUT_MS = 2_000;
+
+/** Finds what has not settled in a network. Repeated checks are cheap, so use one instance for a whole wait. */
+export class Settlement {
+  private readonly agreement: MemberAgreement | undefined;
+  private readonly remoteViews = new Map<number, MemberView>();
+  /** The nodes in other processes that refused the last request, because they are starting or exiting. */
+  private readonly unavailable = new Set<number>();
+  private readonly areAllSaved: () => boolean;
+  private lastCheckedDisk = 0;
+  /** Virtual time at which the members last agreed. Comparing all lists is too slow to repeat at the same time. */
+  private agreedAt: number | undefined;
+
+  constructor(private readonly hosted: HostedNetwork) {
+    const { engine, network } = hosted;
+    this.agreement = network.members && new MemberAgreement(hosted, network.members, (node) => this.viewOf(node));
+    this.areAllSaved = createTrueForAllIndexesCheck(
+      () => (network.scenario.storage === undefined ? 0 : engine.names.length),
+      (node) => {
+        this.lastCheckedDisk = node;
+        return engine.state(node) !== 'up' || engine.hasSavedLog?.(node) !== false;
+      },
+    );
+  }
+
+  get isSettled(): boolean {
+    return this.hosted.network.members?.isAccurate !== false && this.describePending() === undefined;
+  }
+
+  /** Describes one thing that has not settled, or returns undefined if everything has. */
+  describe(): string | undefined {
+    return this.hosted.network.members?.describeInaccuracy() ?? this.describePending();
+  }
+
+  /** Fetches the member lists of the nodes in other processes. Nodes that hang are left out of later checks. */
+  async refresh(signal: AbortSignal): Promise<void> {
+    const { engine } = this.hosted;
+    if (engine.time.isVirtual || this.agreement === undefined) return;
+    const remote = [...engine.names.keys()].filter((node) => engine.state(node) === 'up' && !engine.control(node));
+    await Promise.all(remote.map((node) => this.fetchView(node, signal)));
+  }
+
+  private async fetchView(node: number, signal: AbortSignal): Promise<void> {
+    const { engine, settings } = this.hosted;
+    const timeout = AbortSignal.any([signal, timeoutSignal(LIST_TIMEOUT_MS)]);
+    try {
+      const members = (await engine.fetchMembers?.(node, timeout)) ?? [];
+      const byName = new Map<string, Member>(members.map((member) => [member.name, member]));
+      this.remoteViews.set(node, { find: (name) => byName.get(name), settings });
+      this.unavailable.delete(node);
+    } catch {
+      if (signal.aborted) return;
+      this.remoteViews.delete(node);
+      if (timeout.aborted) this.unavailable.delete(node);
+      else this.unavailable.add(node);
+    }
+  }
+
+  private describePending(): string | undefined {
+    const { engine, tracer, stoppingNodes } = this.hosted;
+    const isUp = (node: number): boolean => engine.state(node) === 'up';
+    const stopping = [...stoppingNodes].find(isUp);
+    if (stopping !== undefined) return `${engine.names[stopping]} is shutting down`;
+    const unavailable = [...this.unavailable].find(isUp);
+    if (unavailable !== undefined) return `${engine.names[unavailable]} does not respond to ListMembers`;
+    const message = tracer.messages.findLast(({ hops }) => hops.some((hop) => isInTransit(hop, engine.time)));
+    if (message !== undefined) return `a private message from ${message.origin} to ${message.destination} is in flight`;
+    if (!this.areAllSaved()) return `${engine.names[this.lastCheckedDisk]} is still saving messages to its disk`;
+    if (this.agreedAt === engine.time.now) return undefined;
+    const difference = this.agreement?.describeDifference();
+    if (difference === undefined && engine.time.isVirtual) this.agreedAt = engine.time.now;
+    return difference;
+  }
+
+  private viewOf(index: number): MemberView | undefined {
+    const { engine } = this.hosted;
+    const node = engine.node?.(index) ?? engine.control(index)?.query((each) => each);
+    if (node === undefined) return this.remoteViews.get(index);
+    return { find: (name) => node.membership?.find(name), settings: node.settings };
+  }
+}
