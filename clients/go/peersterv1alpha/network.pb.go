@@ -1138,7 +1138,8 @@ type LinkSelection struct {
 	// groups. If false, both directions are selected.
 	OneWay bool `protobuf:"varint,3,opt,name=one_way,json=oneWay,proto3" json:"one_way,omitempty"`
 	// Optional. Selects the links between different groups of nodes, for example to create a partition. A node belongs to
-	// the first group that matches it, and nodes outside all groups are unaffected. Cannot be combined with `senders` or
+	// the group that names it, or else to the first group with a matching pattern. The pattern "*" selects the nodes that
+	// remain, in any position. Nodes outside all groups are unaffected. Cannot be combined with `senders` or
 	// `receivers`.
 	Groups        []*NodeSelection `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4391,7 +4392,10 @@ type AddFaultsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The IDs of the injected faults, in the same order as in the request. Pass these IDs to HealFaults to heal the
 	// faults.
-	Ids           []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	Ids []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	// A warning for each fault that has no effect on the network as it is now, for example because the selected nodes are
+	// not linked. Clients should show these notes to the user.
+	Notes         []string `protobuf:"bytes,2,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4429,6 +4433,13 @@ func (*AddFaultsResponse) Descriptor() ([]byte, []int) {
 func (x *AddFaultsResponse) GetIds() []string {
 	if x != nil {
 		return x.Ids
+	}
+	return nil
+}
+
+func (x *AddFaultsResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -5147,7 +5158,10 @@ func (x *RunTimelineRequest) GetDeferValidation() bool {
 type RunTimelineResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The network time at which the last action is due.
-	EndTime       *durationpb.Duration `protobuf:"bytes,1,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	EndTime *durationpb.Duration `protobuf:"bytes,1,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// A warning for each scheduled fault that will have no effect, for example because the selected nodes are not linked.
+	// Clients should show these notes to the user.
+	Notes         []string `protobuf:"bytes,2,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5185,6 +5199,13 @@ func (*RunTimelineResponse) Descriptor() ([]byte, []int) {
 func (x *RunTimelineResponse) GetEndTime() *durationpb.Duration {
 	if x != nil {
 		return x.EndTime
+	}
+	return nil
+}
+
+func (x *RunTimelineResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -5541,7 +5562,7 @@ type isRunUntilRequest_Condition interface {
 }
 
 type RunUntilRequest_Converged struct {
-	// Waits until all nodes that are up or paused have the same rumors.
+	// Waits until the network has converged, as defined by AwaitConverged.
 	Converged *ConvergedCondition `protobuf:"bytes,2,opt,name=converged,proto3,oneof"`
 }
 
@@ -7542,7 +7563,7 @@ func (x *Delivery) GetFaultId() string {
 type ExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
-	// none, true if the network has converged, which depends only on rumors.
+	// none, true if the network has converged, as defined by AwaitConverged.
 	Converged bool `protobuf:"varint,1,opt,name=converged,proto3" json:"converged,omitempty"`
 	// A human-readable explanation of what is missing and why.
 	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
@@ -9714,9 +9735,10 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x13RemoveLinksResponse\"]\n" +
 	"\x10AddFaultsRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12/\n" +
-	"\x06faults\x18\x02 \x03(\v2\x17.peerster.v1alpha.FaultR\x06faults\"%\n" +
+	"\x06faults\x18\x02 \x03(\v2\x17.peerster.v1alpha.FaultR\x06faults\";\n" +
 	"\x11AddFaultsResponse\x12\x10\n" +
-	"\x03ids\x18\x01 \x03(\tR\x03ids\"?\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x14\n" +
+	"\x05notes\x18\x02 \x03(\tR\x05notes\"?\n" +
 	"\x11HealFaultsRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x10\n" +
 	"\x03ids\x18\x02 \x03(\tR\x03ids\"&\n" +
@@ -9758,9 +9780,10 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x12RunTimelineRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x129\n" +
 	"\aentries\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\aentries\x12)\n" +
-	"\x10defer_validation\x18\x03 \x01(\bR\x0fdeferValidation\"K\n" +
+	"\x10defer_validation\x18\x03 \x01(\bR\x0fdeferValidation\"a\n" +
 	"\x13RunTimelineResponse\x124\n" +
-	"\bend_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aendTime\"a\n" +
+	"\bend_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x12\x14\n" +
+	"\x05notes\x18\x02 \x03(\tR\x05notes\"a\n" +
 	"\x0eAdvanceRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"@\n" +

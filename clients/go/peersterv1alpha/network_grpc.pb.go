@@ -238,13 +238,22 @@ type NetworkServiceClient interface {
 	SetSpeed(ctx context.Context, in *SetSpeedRequest, opts ...grpc.CallOption) (*SetSpeedResponse, error)
 	// Waits until the network has converged.
 	//
-	// A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
-	// nodes can publish them continuously.
+	// A network has converged when the effects of all earlier calls have settled:
+	//
+	//   - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+	//     continuously.
+	//   - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+	//   - No private message is in flight. The call does not wait for the retransmission of a lost private message.
+	//   - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+	//     epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+	//   - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+	//
+	// The call does not wait for downloads, searches or timeline entries that are not due yet.
 	//
 	// Errors:
 	//
-	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
-	//     and explains why they have not arrived.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+	//     settled, and explains why missing rumors have not arrived.
 	AwaitConverged(ctx context.Context, in *AwaitConvergedRequest, opts ...grpc.CallOption) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -772,13 +781,22 @@ type NetworkServiceServer interface {
 	SetSpeed(context.Context, *SetSpeedRequest) (*SetSpeedResponse, error)
 	// Waits until the network has converged.
 	//
-	// A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
-	// nodes can publish them continuously.
+	// A network has converged when the effects of all earlier calls have settled:
+	//
+	//   - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+	//     continuously.
+	//   - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+	//   - No private message is in flight. The call does not wait for the retransmission of a lost private message.
+	//   - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+	//     epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+	//   - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+	//
+	// The call does not wait for downloads, searches or timeline entries that are not due yet.
 	//
 	// Errors:
 	//
-	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
-	//     and explains why they have not arrived.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+	//     settled, and explains why missing rumors have not arrived.
 	AwaitConverged(context.Context, *AwaitConvergedRequest) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//

@@ -868,7 +868,8 @@ export interface LinkSelection {
   oneWay: boolean;
   /**
    * Optional. Selects the links between different groups of nodes, for example to create a partition. A node belongs to
-   * the first group that matches it, and nodes outside all groups are unaffected. Cannot be combined with `senders` or
+   * the group that names it, or else to the first group with a matching pattern. The pattern "*" selects the nodes that
+   * remain, in any position. Nodes outside all groups are unaffected. Cannot be combined with `senders` or
    * `receivers`.
    */
   groups: NodeSelection[];
@@ -1594,6 +1595,11 @@ export interface AddFaultsResponse {
    * faults.
    */
   ids: string[];
+  /**
+   * A warning for each fault that has no effect on the network as it is now, for example because the selected nodes are
+   * not linked. Clients should show these notes to the user.
+   */
+  notes: string[];
 }
 
 /** Request message for NetworkService.HealFaults. */
@@ -1724,7 +1730,14 @@ export interface RunTimelineRequest {
 /** Response message for NetworkService.RunTimeline. */
 export interface RunTimelineResponse {
   /** The network time at which the last action is due. */
-  endTime: Duration | undefined;
+  endTime:
+    | Duration
+    | undefined;
+  /**
+   * A warning for each scheduled fault that will have no effect, for example because the selected nodes are not linked.
+   * Clients should show these notes to the user.
+   */
+  notes: string[];
 }
 
 /** Request message for NetworkService.Advance. */
@@ -1778,7 +1791,7 @@ export interface RunUntilRequest {
   /** Optional. The condition to wait for. If unset, the network runs until the timeout expires. */
   condition:
     | //
-    /** Waits until all nodes that are up or paused have the same rumors. */
+    /** Waits until the network has converged, as defined by AwaitConverged. */
     { $case: "converged"; value: ConvergedCondition }
     | //
     /** Waits until specific rumors have been delivered to a set of nodes. */
@@ -2185,7 +2198,7 @@ export interface Delivery {
 export interface ExplainResponse {
   /**
    * True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
-   * none, true if the network has converged, which depends only on rumors.
+   * none, true if the network has converged, as defined by AwaitConverged.
    */
   converged: boolean;
   /** A human-readable explanation of what is missing and why. */
@@ -8873,13 +8886,16 @@ export const AddFaultsRequest: MessageFns<AddFaultsRequest> = {
 };
 
 function createBaseAddFaultsResponse(): AddFaultsResponse {
-  return { ids: [] };
+  return { ids: [], notes: [] };
 }
 
 export const AddFaultsResponse: MessageFns<AddFaultsResponse> = {
   encode(message: AddFaultsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.ids) {
       writer.uint32(10).string(v!);
+    }
+    for (const v of message.notes) {
+      writer.uint32(18).string(v!);
     }
     return writer;
   },
@@ -8905,6 +8921,14 @@ export const AddFaultsResponse: MessageFns<AddFaultsResponse> = {
             message.ids.push(reader.string());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.notes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8918,13 +8942,19 @@ export const AddFaultsResponse: MessageFns<AddFaultsResponse> = {
   },
 
   fromJSON(object: any): AddFaultsResponse {
-    return { ids: globalThis.Array.isArray(object?.ids) ? object.ids.map((e: any) => globalThis.String(e)) : [] };
+    return {
+      ids: globalThis.Array.isArray(object?.ids) ? object.ids.map((e: any) => globalThis.String(e)) : [],
+      notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
+    };
   },
 
   toJSON(message: AddFaultsResponse): unknown {
     const obj: any = {};
     if (message.ids?.length) {
       obj.ids = message.ids;
+    }
+    if (message.notes?.length) {
+      obj.notes = message.notes;
     }
     return obj;
   },
@@ -8935,6 +8965,7 @@ export const AddFaultsResponse: MessageFns<AddFaultsResponse> = {
   fromPartial(object: DeepPartial<AddFaultsResponse>): AddFaultsResponse {
     const message = createBaseAddFaultsResponse();
     message.ids = object.ids?.map((e) => e) || [];
+    message.notes = object.notes?.map((e) => e) || [];
     return message;
   },
 };
@@ -9963,13 +9994,16 @@ export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
 };
 
 function createBaseRunTimelineResponse(): RunTimelineResponse {
-  return { endTime: undefined };
+  return { endTime: undefined, notes: [] };
 }
 
 export const RunTimelineResponse: MessageFns<RunTimelineResponse> = {
   encode(message: RunTimelineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.endTime !== undefined) {
       Duration.encode(message.endTime, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.notes) {
+      writer.uint32(18).string(v!);
     }
     return writer;
   },
@@ -9995,6 +10029,14 @@ export const RunTimelineResponse: MessageFns<RunTimelineResponse> = {
             message.endTime = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.notes.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10014,6 +10056,7 @@ export const RunTimelineResponse: MessageFns<RunTimelineResponse> = {
         : isSet(object.end_time)
         ? Duration.fromJSON(object.end_time)
         : undefined,
+      notes: globalThis.Array.isArray(object?.notes) ? object.notes.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -10021,6 +10064,9 @@ export const RunTimelineResponse: MessageFns<RunTimelineResponse> = {
     const obj: any = {};
     if (message.endTime !== undefined) {
       obj.endTime = Duration.toJSON(message.endTime);
+    }
+    if (message.notes?.length) {
+      obj.notes = message.notes;
     }
     return obj;
   },
@@ -10033,6 +10079,7 @@ export const RunTimelineResponse: MessageFns<RunTimelineResponse> = {
     message.endTime = (object.endTime !== undefined && object.endTime !== null)
       ? Duration.fromPartial(object.endTime)
       : undefined;
+    message.notes = object.notes?.map((e) => e) || [];
     return message;
   },
 };
@@ -17551,13 +17598,22 @@ export const NetworkServiceDefinition = {
     /**
      * Waits until the network has converged.
      *
-     * A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
-     * nodes can publish them continuously.
+     * A network has converged when the effects of all earlier calls have settled:
+     *
+     * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+     *   continuously.
+     * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+     * - No private message is in flight. The call does not wait for the retransmission of a lost private message.
+     * - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+     *   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+     * - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+     *
+     * The call does not wait for downloads, searches or timeline entries that are not due yet.
      *
      * Errors:
      *
-     * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
-     *   and explains why they have not arrived.
+     * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+     *   settled, and explains why missing rumors have not arrived.
      */
     awaitConverged: {
       name: "AwaitConverged",
@@ -17910,13 +17966,22 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
    * Waits until the network has converged.
    *
-   * A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
-   * nodes can publish them continuously.
+   * A network has converged when the effects of all earlier calls have settled:
+   *
+   * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+   *   continuously.
+   * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+   * - No private message is in flight. The call does not wait for the retransmission of a lost private message.
+   * - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+   *   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+   * - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+   *
+   * The call does not wait for downloads, searches or timeline entries that are not due yet.
    *
    * Errors:
    *
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
-   *   and explains why they have not arrived.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+   *   settled, and explains why missing rumors have not arrived.
    */
   awaitConverged(
     request: AwaitConvergedRequest,
@@ -18224,13 +18289,22 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   /**
    * Waits until the network has converged.
    *
-   * A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
-   * nodes can publish them continuously.
+   * A network has converged when the effects of all earlier calls have settled:
+   *
+   * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+   *   continuously.
+   * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+   * - No private message is in flight. The call does not wait for the retransmission of a lost private message.
+   * - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+   *   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+   * - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+   *
+   * The call does not wait for downloads, searches or timeline entries that are not due yet.
    *
    * Errors:
    *
-   * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
-   *   and explains why they have not arrived.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+   *   settled, and explains why missing rumors have not arrived.
    */
   awaitConverged(
     request: DeepPartial<AwaitConvergedRequest>,

@@ -674,7 +674,8 @@ class LinkSelection(google.protobuf.message.Message):
     @property
     def groups(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeSelection]:
         """Optional. Selects the links between different groups of nodes, for example to create a partition. A node belongs to
-        the first group that matches it, and nodes outside all groups are unaffected. Cannot be combined with `senders` or
+        the group that names it, or else to the first group with a matching pattern. The pattern "*" selects the nodes that
+        remain, in any position. Nodes outside all groups are unaffected. Cannot be combined with `senders` or
         `receivers`.
         """
 
@@ -2228,18 +2229,26 @@ class AddFaultsResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     IDS_FIELD_NUMBER: builtins.int
+    NOTES_FIELD_NUMBER: builtins.int
     @property
     def ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """The IDs of the injected faults, in the same order as in the request. Pass these IDs to HealFaults to heal the
         faults.
         """
 
+    @property
+    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """A warning for each fault that has no effect on the network as it is now, for example because the selected nodes are
+        not linked. Clients should show these notes to the user.
+        """
+
     def __init__(
         self,
         *,
         ids: collections.abc.Iterable[builtins.str] | None = ...,
+        notes: collections.abc.Iterable[builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["ids", b"ids"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["ids", b"ids", "notes", b"notes"]) -> None: ...
 
 global___AddFaultsResponse = AddFaultsResponse
 
@@ -2539,17 +2548,25 @@ class RunTimelineResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     END_TIME_FIELD_NUMBER: builtins.int
+    NOTES_FIELD_NUMBER: builtins.int
     @property
     def end_time(self) -> google.protobuf.duration_pb2.Duration:
         """The network time at which the last action is due."""
+
+    @property
+    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """A warning for each scheduled fault that will have no effect, for example because the selected nodes are not linked.
+        Clients should show these notes to the user.
+        """
 
     def __init__(
         self,
         *,
         end_time: google.protobuf.duration_pb2.Duration | None = ...,
+        notes: collections.abc.Iterable[builtins.str] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["end_time", b"end_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["end_time", b"end_time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["end_time", b"end_time", "notes", b"notes"]) -> None: ...
 
 global___RunTimelineResponse = RunTimelineResponse
 
@@ -2682,7 +2699,7 @@ class RunUntilRequest(google.protobuf.message.Message):
     """The name of the network. Can be empty if the server has exactly one network."""
     @property
     def converged(self) -> global___ConvergedCondition:
-        """Waits until all nodes that are up or paused have the same rumors."""
+        """Waits until the network has converged, as defined by AwaitConverged."""
 
     @property
     def delivered(self) -> global___DeliveredCondition:
@@ -3585,7 +3602,7 @@ class ExplainResponse(google.protobuf.message.Message):
     DELIVERIES_FIELD_NUMBER: builtins.int
     converged: builtins.bool
     """True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
-    none, true if the network has converged, which depends only on rumors.
+    none, true if the network has converged, as defined by AwaitConverged.
     """
     description: builtins.str
     """A human-readable explanation of what is missing and why."""
