@@ -89,7 +89,7 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
         network: toNetworkMessage(hosted),
         notes: [
           ...collectScenarioNotes(hosted.network.scenario),
-          ...noteFaults(hosted, faults),
+          ...noteFaults(hosted, faults, []),
           ...describeCreationWarnings(request, hosted, existed),
         ],
         existed,
@@ -165,17 +165,16 @@ const addFaults: NetworkHandler<'addFaults'> = async (hosted, request) => {
   const ids = faults.add(added);
   for (const [at, { fault }] of added.entries())
     commands.add({ $case: 'fault', value: toFaultMessage(ids[at] as string, fault) });
-  const notes = noteFaults(
-    hosted,
-    added.map(({ fault }) => fault),
-  );
+  const entries = added.map(({ fault }) => ({ at: 0, action: { do: 'fault', fault } }) as const);
+  const notes = noteFaults(hosted, [], entries);
   await engine.waitForFaults?.();
   return { ids, notes };
 };
 
 /** Returns a note for each of the faults that cannot affect the network as it is now. */
-function noteFaults(hosted: HostedNetwork, faults: readonly LinkFault[]): string[] {
-  return faults.length === 0 ? [] : runToCompletion(noteIneffectiveFaults(faults, [], faultTargetsOf(hosted)));
+function noteFaults(hosted: HostedNetwork, initial: readonly LinkFault[], entries: readonly TimelineEntry[]): string[] {
+  if (initial.length + entries.length === 0) return [];
+  return runToCompletion(noteIneffectiveFaults(initial, entries, faultTargetsOf(hosted)));
 }
 
 function faultTargetsOf({ engine, network: { scenario } }: HostedNetwork): FaultTargets {

@@ -25,7 +25,7 @@ test('AddFaults adds no fault if any fault in the request is invalid', async () 
   const twice = { ...good, id: 'twice' };
   expect(await callError(networks.addFaults({ faults: [twice, twice] }))).toMatchObject({ reason: 'NAME_IN_USE' });
   expect((await networks.listFaults({})).faults).toEqual([]);
-  expect(await networks.addFaults({ faults: [good] })).toEqual({ ids: ['loss-1'] });
+  expect(await networks.addFaults({ faults: [good] })).toEqual({ ids: ['loss-1'], notes: [] });
 });
 
 test("a random node selection is determined by the network's seed", async () => {

@@ -1,5 +1,5 @@
-// Finds link faults that are valid but cannot affect any packet. They produce notes instead of errors, because a sweep
-// may include a rate of 0, and a client may add the missing links or nodes later.
+// Finds link faults that are valid but cannot affect any packet. They produce notes instead of errors, because a client
+// may add the missing links or nodes later.
 
 import { Random } from '../../../core/protocol/random.js';
 import { catchError } from '../catch-error.js';
@@ -22,13 +22,16 @@ export interface FaultTargets {
   readonly neighborsOf?: ((node: number) => Iterable<number>) | undefined;
 }
 
-/** Returns a note for each fault without effect, among `faults` and the faults of the timeline. */
+/**
+ * Returns a note for each fault without effect, among the initial link faults and the faults of the timeline. An initial
+ * value of 0, such as `loss: 0`, gets no note, because it describes an ideal link, for example in a sweep's baseline.
+ */
 export function* noteIneffectiveFaults(
-  faults: readonly LinkFault[],
+  initial: readonly LinkFault[],
   timeline: readonly TimelineEntry[],
   targets: FaultTargets,
 ): Incremental<string[]> {
-  const all = [...faults, ...timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []))];
+  const all = [...initial, ...timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []))];
   if (all.length === 0) return [];
   const healedAtOnce = findHealedAtOnce(timeline);
   const links = new PossibleLinks(targets, timeline);
@@ -36,7 +39,8 @@ export function* noteIneffectiveFaults(
   for (const [at, each] of all.entries()) {
     const { fault, on } = each;
     const note = (reason: string) => notes.add(`the ${describeFault(fault)} has no effect because ${reason}`);
-    if (faultDefinition(fault).isNeutral?.(fault) === true) note('its parameters leave every packet unchanged');
+    const isNeutral = at >= initial.length && faultDefinition(fault).isNeutral?.(fault) === true;
+    if (isNeutral) note('its parameters leave every packet unchanged');
     else if (healedAtOnce.has(each)) note('it is healed at the time at which it starts');
     else if (!links.includeAny(on)) note(`there are no links ${describeLinks(on)}`);
     yield { unit: 'commands', count: at + 1 };
