@@ -2,7 +2,6 @@
 
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
-import { delay, loss } from '../../../clients/typescript/src/faults.js';
 import { toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { MemberState } from '../../../src/gen/peerster/v1/node.js';
 import { startTestServer } from './test-server.js';
@@ -12,7 +11,7 @@ const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 async function startCluster({ lossRate = 0, storage = false } = {}) {
   const server = await startTestServer();
   const { networks, node } = server;
-  const links = [delay(20), loss(lossRate)];
+  const links = { loss: lossRate, delay: { distribution: { $case: 'constant', value: toDuration(20) } } } as const;
   await networks.createNetwork({ ...toCreateRequest({ nodes: 5, join: ['n1'], seed: 1, storage }), links });
   const converge = () => networks.awaitConverged({ timeout: toDuration(60_000) });
   await converge();
