@@ -44,6 +44,9 @@ const (
 	// MessageGap reports rumors that the node has skipped and will never deliver. The Gap field contains their IDs.
 	// A filter for MessageRumor also matches gaps.
 	MessageGap = pb.MessageKind_MESSAGE_KIND_GAP
+	// MessageReset reports that a watch continues in a different log, so messages may be repeated or missing. The entry
+	// passes every filter. It has only a ResumeToken and, in a watch of a network, a Node.
+	MessageReset = pb.MessageKind_MESSAGE_KIND_RESET
 )
 
 // Reasons for skipping rumors, for the Reason field of a Gap.

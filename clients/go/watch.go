@@ -1,8 +1,8 @@
 // This file implements resumable watches on top of the WatchRumors RPC.
 //
-// A watch stores the resume token of each response and resubscribes with that token after a transient error. A node
-// that restarts without its log receives old rumors again from its peers, so the watch also filters duplicates by
-// origin, epoch and ID.
+// A watch stores the resume token of each response and resubscribes with that token after a transient error. If the
+// token belongs to a different log, the node replays its log from the beginning. The watch then delivers a reset entry
+// and filters duplicates by origin, epoch and ID.
 //
 // On an emulated network, a foreground wait (Next) calls ListMessages with a wait timeout before each receive. That
 // call advances virtual time exactly until the next message, which keeps runs deterministic. A background reader (All)
@@ -25,7 +25,8 @@ import (
 )
 
 // Watch is a subscription to messages, created by [Node.Watch] or [Network.Watch]. It delivers each message once, in
-// log order, and resumes automatically after lost connections and node restarts.
+// log order, and resumes automatically after lost connections and node restarts. If it continues in a different log,
+// it first delivers an entry of kind [MessageReset], after which messages may be repeated or missing.
 //
 // Only one goroutine may read from a Watch at a time. Close may be called from any goroutine.
 type Watch struct {
@@ -89,10 +90,11 @@ func (s *subscription) receiveInBackground(receive func() error) error {
 func (n *Node) newWatch(ctx context.Context, item string, options []WatchOption) *Watch {
 	ctx, cancel := context.WithCancel(ctx)
 	base := subscription{node: n, ctx: ctx, cancel: cancel, backoff: minBackoff, item: item}
-	watch := &Watch{subscription: base, request: &pb.WatchRumorsRequest{}, dedup: newDedup(), stallTimeout: stallTimeout}
+	watch := &Watch{subscription: base, request: &pb.WatchRumorsRequest{}, stallTimeout: stallTimeout}
 	for _, option := range options {
 		option(watch)
 	}
+	watch.dedup = newDedup(watch.request.FromBeginning)
 	return watch
 }
 
@@ -145,7 +147,7 @@ func WithAdvancingTime() WatchOption {
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	watch := n.newWatch(ctx, "message", options)
 	watch.request.ProgressInterval = durationpb.New(watch.stallTimeout / heartbeatsPerStallTimeout)
-	if err := watch.subscribe(!watch.request.FromBeginning && watch.request.ResumeToken == ""); err != nil {
+	if err := watch.subscribe(); err != nil {
 		watch.Close()
 		return nil, err
 	}
@@ -193,7 +195,7 @@ func (w *Watch) items(isLoop bool) iter.Seq2[*pb.NodeMessage, error] {
 			}
 			response, err := w.recvWithTimeout()
 			if err != nil {
-				if err := w.resume(err, func() error { return w.subscribe(false) }); err != nil {
+				if err := w.resume(err, w.subscribe); err != nil {
 					yield(nil, err)
 					return
 				}
@@ -320,23 +322,22 @@ func (s *subscription) replaceStream(open func() error) error {
 }
 
 // subscribe replaces the current stream with a new stream that starts at the stored resume token.
-func (w *Watch) subscribe(fromNow bool) error {
+func (w *Watch) subscribe() error {
 	var first *pb.WatchRumorsResponse
 	err := w.replaceStream(func() (err error) {
-		first, err = w.openStream(fromNow)
+		first, err = w.openStream()
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	w.isVirtual = first.GetSubscribed().GetVirtualTime()
-	w.read(first)
+	w.unread = append(w.unread, w.read(first)...)
 	return nil
 }
 
-// openStream opens a stream and returns its first response. If fromNow is true, the rumors that the node already has
-// are marked as seen, so that the watch does not deliver them when the node receives them again after a restart.
-func (w *Watch) openStream(fromNow bool) (*pb.WatchRumorsResponse, error) {
+// openStream opens a stream and returns its first response.
+func (w *Watch) openStream() (*pb.WatchRumorsResponse, error) {
 	stream, err := w.node.RPC.WatchRumors(w.streamCtx, w.request)
 	if err != nil {
 		return nil, err
@@ -345,24 +346,20 @@ func (w *Watch) openStream(fromNow bool) (*pb.WatchRumorsResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	if first.GetSubscribed().GetLogReset() {
-		w.dedup.restart()
-	}
-	if fromNow {
-		response, err := w.node.RPC.GetVersionVector(w.streamCtx, &pb.GetVersionVectorRequest{})
-		if err != nil {
-			return nil, err
-		}
-		w.dedup.markSeen(response.VersionVector)
-	}
 	w.stream = stream
 	return first, nil
 }
 
-// read stores the response's resume token and returns the messages that are not duplicates.
+// read stores the response's resume token and returns the messages that are not duplicates, or a reset entry.
 func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
+	messages := response.GetBatch().GetMessages()
+	// The rumors that precede the watch would otherwise look new in a later log.
+	w.dedup.markSeen(response.GetSubscribed().GetVersionVector())
+	if response.GetSubscribed().GetLogReset() {
+		messages = []*pb.NodeMessage{{Kind: MessageReset, ResumeToken: response.ResumeToken}}
+	}
 	var fresh []*pb.NodeMessage
-	for _, message := range response.GetBatch().GetMessages() {
+	for _, message := range messages {
 		if w.dedup.add(message) {
 			fresh = append(fresh, message)
 		}
@@ -397,83 +394,4 @@ func (s *subscription) resume(cause error, subscribe func() error) error {
 		}
 	}
 	return nil
-}
-
-// dedup filters out rumors that a watch has already delivered. One log never contains duplicates, so IDs are compared
-// only with the version vector from before the last log reset, which is stored in the field earlier. Simple and private
-// messages have no IDs and always pass.
-type dedup struct {
-	highest, earlier map[vectorKey]uint32
-	first            map[vectorKey]*pb.NodeMessage
-}
-
-// vectorKey identifies a sequence of rumor IDs. It includes the receiving node because a network watch delivers each
-// rumor once per node.
-type vectorKey struct {
-	node, origin string
-	epoch        string
-}
-
-func newDedup() *dedup {
-	return &dedup{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}}
-}
-
-// restart records that the node has started a new log.
-func (s *dedup) restart() {
-	s.earlier = make(map[vectorKey]uint32, len(s.highest))
-	for key, id := range s.highest {
-		s.earlier[key] = id
-	}
-}
-
-// markSeen marks all rumors that a version vector covers as delivered.
-func (s *dedup) markSeen(entries []*pb.VersionVectorEntry) {
-	for _, entry := range entries {
-		s.record(vectorKey{origin: entry.Origin, epoch: entry.GetEpoch()}, entry.LastId)
-	}
-}
-
-// add records a message and reports whether it is new.
-func (s *dedup) add(message *pb.NodeMessage) bool {
-	if message.Kind != MessageRumor && message.Kind != MessageGap {
-		return true
-	}
-	key := vectorKey{message.Node, message.Origin, message.GetEpoch()}
-	if gap := message.Gap; gap != nil {
-		// Report only the IDs that earlier logs have not covered.
-		if gap.FirstId <= s.earlier[key] {
-			gap.FirstId = s.earlier[key] + 1
-		}
-		s.record(key, gap.LastId)
-		return gap.FirstId <= gap.LastId
-	}
-	// A message that the node itself published after a restart is new, even if the node reused an ID.
-	isOwn := message.ReceivedFrom == ""
-	if !isOwn {
-		s.detectIDReuse(key, message)
-	}
-	isNew := isOwn || message.Id > s.earlier[key]
-	s.record(key, message.Id)
-	return isNew
-}
-
-// detectIDReuse resets the state for an origin that has restarted its IDs at 1, which happens if every node that had
-// its rumors lost its state. This case is detected when the first ID seen from the origin reappears with a different
-// text.
-func (s *dedup) detectIDReuse(key vectorKey, message *pb.NodeMessage) {
-	first, known := s.first[key]
-	if known && (first.Id != message.Id || first.Text == message.Text) {
-		return
-	}
-	s.first[key] = message
-	if known {
-		delete(s.highest, key)
-		delete(s.earlier, key)
-	}
-}
-
-func (s *dedup) record(key vectorKey, id uint32) {
-	if id > s.highest[key] {
-		s.highest[key] = id
-	}
 }

@@ -69,6 +69,9 @@ func TestWatchDeliversOnceAcrossDisconnectsAndRestarts(t *testing.T) {
 	must(publisher.Send(ctx, "1"))(t)
 	got := 0
 	for message, err := range watch.All() {
+		if message.GetKind() == peerster.MessageReset {
+			continue
+		}
 		if got++; err != nil || message.Text != fmt.Sprint(got) {
 			t.Fatalf("message %d is %v, %v", got, message, err)
 		}
@@ -199,6 +202,30 @@ func TestWatchDeliversNewMessagesWithReusedIDs(t *testing.T) {
 		}
 		check(t, network.Kill(ctx, "n1", "n2"))
 		check(t, network.Restart(ctx, "n1", "n2"))
+		if entry := must(watch.Next())(t); entry.Kind != peerster.MessageReset {
+			t.Fatalf("want a reset entry, got %v", entry)
+		}
+	}
+}
+
+func TestWatchDeliversOnceWhenItFailsOverBetweenMembers(t *testing.T) {
+	t.Parallel()
+	ctx, a := testContext(t), peerstertest.StartNode(t, "a", "-cluster=test")
+	b := peerstertest.StartNode(t, "b", "-cluster=test", "-join="+must(a.Info(ctx))(t).GossipAddress)
+	check(t, a.AwaitMessage(ctx, must(b.Send(ctx, "old"))(t), time.Minute))
+	proxy := startProxy(t, a.Address())
+	balanced := must(peerster.Connect(proxy.address()))(t)
+	defer balanced.Close()
+	watch := must(balanced.Watch(ctx))(t)
+	defer watch.Close()
+	for number, member := range []*peerster.Node{b, a, b} {
+		proxy.setTarget(member.Address())
+		proxy.disconnect()
+		must(member.Send(ctx, fmt.Sprint(number)))(t)
+		reset, message := must(watch.Next())(t), must(watch.Next())(t)
+		if reset.Kind != peerster.MessageReset || reset.ResumeToken == "" || message.Text != fmt.Sprint(number) {
+			t.Fatalf("failover %d delivered %v and %v", number, reset, message)
+		}
 	}
 }
 
@@ -226,10 +253,6 @@ func TestWatchContinuesAfterBreak(t *testing.T) {
 type stallingServer struct {
 	pb.UnimplementedNodeServiceServer
 	streams atomic.Int32
-}
-
-func (*stallingServer) GetVersionVector(context.Context, *pb.GetVersionVectorRequest) (*pb.GetVersionVectorResponse, error) {
-	return &pb.GetVersionVectorResponse{}, nil
 }
 
 func (*stallingServer) ListMessages(context.Context, *pb.ListMessagesRequest) (*pb.ListMessagesResponse, error) {

@@ -12,7 +12,8 @@ Then publish a message and list the recorded deliveries:
     sqlite3 board.db 'SELECT * FROM deliveries'
 
 Each delivery and its resume token are written in one transaction, so a restarted program continues after the last
-delivery that it recorded. The nodes need data directories, which keep the resume tokens valid across restarts.
+delivery that it recorded. The nodes need data directories, which keep the resume tokens valid across restarts. If a
+node loses its log or skips messages, the program stops with an error.
 """
 
 from __future__ import annotations
@@ -39,6 +40,8 @@ async def record(database: sqlite3.Connection, address: str) -> None:
                     raise
                 await asyncio.sleep(0.2)
         async for message in watch:
+            if message.kind in (peerster.MessageKind.RESET, peerster.MessageKind.GAP):
+                raise RuntimeError(f"cannot record each delivery at {address} exactly once after {message}")
             with database:
                 database.execute("INSERT INTO deliveries VALUES (?, ?)", (message.text, address))
                 database.execute("INSERT OR REPLACE INTO progress VALUES (?, ?)", (address, message.resume_token))

@@ -17,7 +17,7 @@ test('the first WatchRumors response confirms the subscription and carries a res
   control.accept('bob', 'before');
   const watch = stepReader(client.watchRumors({}));
   const { event, resumeToken } = await watch.next();
-  expect(event).toEqual({ $case: 'subscribed', value: { logReset: false, virtualTime: false } });
+  expect(event).toMatchObject({ $case: 'subscribed', value: { logReset: false, virtualTime: false } });
   expect(decodePosition(resumeToken)).toBe(1);
 });
 
@@ -174,7 +174,10 @@ test.each([
   const { client, control } = await startTestServer();
   control.accept('bob', 'new');
   const watch = stepReader(client.watchRumors({ resumeToken: await next() }));
-  expect((await watch.next()).event).toEqual({ $case: 'subscribed', value: { logReset: true, virtualTime: false } });
+  expect((await watch.next()).event).toEqual({
+    $case: 'subscribed',
+    value: { logReset: true, virtualTime: false, versionVector: [] },
+  });
   expect((await collect(watch, 1)).map(({ text }) => text)).toEqual(['new']);
 });
 

@@ -8,12 +8,13 @@ import { ClientError, Status } from 'nice-grpc';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Connection, connect, type ServerConnection } from '../../clients/typescript/src/connect.js';
 import { readToken } from '../../clients/typescript/src/credentials.js';
+import { Deduplicator } from '../../clients/typescript/src/deduplicator.js';
 import { isUnreachable, type PeersterError } from '../../clients/typescript/src/errors.js';
 import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import { RunResult } from '../../clients/typescript/src/run-result.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
-import { Deduplicator, watch } from '../../clients/typescript/src/watch.js';
+import { watch } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
   MessageKind,
@@ -241,9 +242,12 @@ function message(origin: string, id: number, position: number, receivedFrom = RE
 
 const next = (incarnation: string, position: number): string => `${position} of log ${incarnation}`;
 
-const subscribed = (incarnation: string, number: number, logReset = false) =>
+const subscribed = (incarnation: string, number: number, logReset = false, vector: Record<string, number> = {}) =>
   WatchRumorsResponse.fromPartial({
-    event: { $case: 'subscribed', value: { logReset } },
+    event: {
+      $case: 'subscribed',
+      value: { logReset, versionVector: Object.entries(vector).map(([origin, lastId]) => ({ origin, lastId })) },
+    },
     resumeToken: next(incarnation, number),
   });
 
@@ -263,10 +267,7 @@ const silence = (signal: AbortSignal) =>
   new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)));
 
 /** Returns a fake connection. Each WatchRumors call replays the next script of responses and errors. */
-function scriptedConnection(
-  scripts: readonly (readonly (WatchRumorsResponse | Error | typeof SILENCE)[])[],
-  vector: readonly [string, number][] = [],
-) {
+function scriptedConnection(scripts: readonly (readonly (WatchRumorsResponse | Error | typeof SILENCE)[])[]) {
   const requests: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>[] = [];
   async function* watchRumors(
     start: WatchRumorsRequest,
@@ -280,10 +281,9 @@ function scriptedConnection(
       yield step;
     }
   }
-  const getVersionVector = async () => ({ versionVector: vector.map(([origin, lastId]) => ({ origin, lastId })) });
   return {
     requests,
-    connection: { address: 'x', node: { watchRumors, getVersionVector }, close: () => {} } as unknown as Connection,
+    connection: { address: 'x', node: { watchRumors }, close: () => {} } as unknown as Connection,
   };
 }
 
@@ -294,7 +294,8 @@ function scriptedConnection(
 async function collectTexts(connection: Connection, options: Parameters<typeof watch>[1] = {}): Promise<string[]> {
   const all: string[] = [];
   await expect(async () => {
-    for await (const { text } of watch(connection, options)) all.push(text);
+    for await (const { kind, text, resumeToken } of watch(connection, options))
+      all.push(kind === MessageKind.MESSAGE_KIND_RESET ? `reset to ${resumeToken}` : text);
   }).rejects.toThrow(/OUT_OF_RANGE/);
   return all;
 }
@@ -323,40 +324,28 @@ describe('watch', () => {
   });
 
   test('after a node restarts, a watch skips only the rumors that it has already delivered', async () => {
-    const { connection } = scriptedConnection(
+    const { connection } = scriptedConnection([
+      [subscribed('one', 9, false, { a: 3, b: 6 }), live('one', 10, message('a', 4, 9)), streamError()],
       [
-        [subscribed('one', 9), live('one', 10, message('a', 4, 9)), streamError()],
-        [
-          subscribed('two', 0, true),
-          live('two', 4, message('b', 1, 0), message('a', 1, 1), message('a', 4, 2), message('b', 7, 3)),
-          live('two', 5, message('a', 5, 4)),
-          streamError(Status.OUT_OF_RANGE),
-        ],
+        subscribed('two', 0, true),
+        live('two', 4, message('b', 1, 0), message('a', 1, 1), message('a', 4, 2), message('b', 7, 3)),
+        live('two', 5, message('a', 5, 4)),
+        streamError(Status.OUT_OF_RANGE),
       ],
-      [
-        ['a', 3],
-        ['b', 6],
-      ],
-    );
-    expect(await collectTexts(connection)).toEqual(['a 4', 'b 7', 'a 5']);
+    ]);
+    expect(await collectTexts(connection)).toEqual(['a 4', 'reset to 0 of log two', 'b 7', 'a 5']);
   });
 
   test('a watch that started at the beginning of the log still delivers older rumors after the node restarts', async () => {
-    const { connection, requests } = scriptedConnection(
+    const { connection, requests } = scriptedConnection([
+      [subscribed('one', 0), live('one', 1, message('a', 1, 0)), streamError()],
       [
-        [subscribed('one', 0), live('one', 1, message('a', 1, 0)), streamError()],
-        [
-          subscribed('two', 0, true),
-          live('two', 2, message('a', 1, 0), message('b', 1, 1)),
-          streamError(Status.OUT_OF_RANGE),
-        ],
+        subscribed('two', 0, true),
+        live('two', 2, message('a', 1, 0), message('b', 1, 1)),
+        streamError(Status.OUT_OF_RANGE),
       ],
-      [
-        ['a', 1],
-        ['b', 1],
-      ],
-    );
-    expect(await collectTexts(connection, { from: 'beginning' })).toEqual(['a 1', 'b 1']);
+    ]);
+    expect(await collectTexts(connection, { from: 'beginning' })).toEqual(['a 1', 'reset to 0 of log two', 'b 1']);
     expect(requests[0]).toEqual({ resumeToken: '', fromBeginning: true });
   });
 
@@ -381,13 +370,15 @@ describe('watch', () => {
   });
 
   test.each([
-    ['getVersionVector', { code: Status.UNAVAILABLE, message: 'the server did not respond within 30000 ms' }],
+    ['watchRumors', { code: Status.UNAVAILABLE, message: 'the server did not respond within 30000 ms' }],
     ['listMessages', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
   ])('a watch fails if the server hangs in %s', async (method, error) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { connection } = scriptedConnection([[subscribed('one', 0), SILENCE]]);
-    Object.assign(connection.node, { [method]: (_: unknown, { signal }: { signal: AbortSignal }) => silence(signal) });
+    const { connection } = scriptedConnection([method === 'watchRumors' ? [SILENCE] : [subscribed('one', 0), SILENCE]]);
+    Object.assign(connection.node, {
+      listMessages: (_: unknown, { signal }: { signal: AbortSignal }) => silence(signal),
+    });
     const first = watch(connection, { timeout: 50 }).next();
     await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(30_000)]);
   });
@@ -401,8 +392,30 @@ describe('watch', () => {
 });
 
 describe('Deduplicator', () => {
+  // Each log is a list of rumor IDs and gaps. The rumors were published by the member itself.
+  test.each([
+    ['a member that is behind', true, '1 2 3 | 1 2 | 1 2 3 4', '1 2 3 |  | 4'],
+    ['a gap that the next member can fill', true, '1 2-3 4 | 1 2 3 4 5 | 1 2-3 4 5', '1 2-3 4 | 2 3 5 | '],
+    ['a gap that overlaps delivered rumors', true, '1 2 | 1-4 5', '1 2 | 3-4 5'],
+    ['evicted rumors', true, '3 4 | 7 8 | 1 2 3 4 5 6 7 8', '3 4 | 7 8 | 1 2 5 6'],
+    ['a start in the middle of a log', false, '3 4 | 1 2 3 4 5', '3 4 | 5'],
+  ])('Deduplicator delivers each rumor of a cluster once despite %s', (_, isFromBeginning, logs, expected) => {
+    const seen = new Deduplicator(isFromBeginning);
+    const isDelivered = (entry: NodeMessage): boolean => seen.add(entry);
+    const parse = (word: string): NodeMessage => {
+      const [firstId = 0, lastId] = word.split('-').map(Number);
+      return { ...message('a', firstId, 0, ''), epoch: 'e', gap: lastId ? { firstId, lastId, reason: 0 } : undefined };
+    };
+    const delivered = logs.split(' | ').map((log) => {
+      const entries = log.split(' ').map(parse).filter(isDelivered);
+      seen.startNewLog();
+      return entries.map(({ id, gap }) => (gap ? `${gap.firstId}-${gap.lastId}` : id)).join(' ');
+    });
+    expect(delivered.join(' | ')).toBe(expected);
+  });
+
   test('Deduplicator accepts a rumor that the restarted node published with a reused ID', () => {
-    const seen = new Deduplicator();
+    const seen = new Deduplicator(true);
     expect(seen.add(message('a', 1, 0, ''))).toBe(true);
     seen.startNewLog();
     expect(seen.add(message('a', 1, 0, ''))).toBe(true);
@@ -410,7 +423,7 @@ describe('Deduplicator', () => {
   });
 
   test("Deduplicator forgets the IDs it has seen from a publisher if that publisher's first ID reappears with a different text", () => {
-    const seen = new Deduplicator();
+    const seen = new Deduplicator(true);
     expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
     seen.startNewLog();
     expect(
@@ -419,7 +432,7 @@ describe('Deduplicator', () => {
   });
 
   test('Deduplicator still drops duplicates from other nodes after a publisher starts reusing its own rumor IDs', () => {
-    const seen = new Deduplicator();
+    const seen = new Deduplicator(true);
     for (const id of [1, 2]) seen.add(message('a', id, 0));
     seen.startNewLog();
     expect(seen.add({ ...message('a', 1, 0, ''), text: 'new' })).toBe(true);
@@ -427,14 +440,14 @@ describe('Deduplicator', () => {
   });
 
   test('Deduplicator tracks each node separately in a network-wide watch', () => {
-    const seen = new Deduplicator();
+    const seen = new Deduplicator(true);
     seen.add({ ...message('a', 1, 0), node: 'n2' });
-    seen.startNewLog();
+    seen.startNewLog('n2');
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
   test('Deduplicator accepts every message that has no ID', () => {
-    const seen = new Deduplicator();
+    const seen = new Deduplicator(true);
     seen.startNewLog();
     const simple = NodeMessage.fromPartial({
       kind: MessageKind.MESSAGE_KIND_SIMPLE,

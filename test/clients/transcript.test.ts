@@ -183,6 +183,7 @@ async function steps18To20CrashAndRestart(network: Network): Promise<void> {
   await network.node('n5').awaitRumors({ n1: 4 });
   await network.restart(['n4']);
   await network.node('n4').awaitRumors({ n1: 4, n5: 2 });
+  expect(await next(watch)).toMatchObject({ kind: MessageKind.MESSAGE_KIND_RESET });
   expect(await next(watch)).toMatchObject({ text: 'without n4' });
   await watch.return?.();
   expect(await texts(network.node('n4'), { kind: MessageKind.MESSAGE_KIND_RUMOR })).toHaveLength(6);

@@ -139,7 +139,7 @@ describe('node client commands', () => {
     ]);
   });
 
-  test('peerster watch reconnects after the node restarts and prints each message exactly once', async () => {
+  test('peerster watch reconnects after the node restarts, reports the reset and prints each message exactly once', async () => {
     const keeper = await programs.localNode('-name=keeper');
     const peers = `-peers=${keeper.info.gossipAddress}`;
     const first = await programs.node('-name=watched', peers);
@@ -159,11 +159,18 @@ describe('node client commands', () => {
     await runCommand('send', 'three', '-a', keeper.info.uiAddress);
     const second = await programs.localNode('-name=watched', peers, `-UIPort=${first.info.uiAddress.split(':')[1]}`);
     await runCommand('send', 'four', '-a', second.info.uiAddress);
-    await watcher.until(() => texts().length === 4);
+    await watcher.until(() => texts().length === 5);
     expect(await watcher.stop('SIGINT')).toBe(0);
     expect(texts().slice(0, 2)).toEqual(['one', 'two']);
-    expect(new Set(texts())).toEqual(new Set(['one', 'two', 'three', 'four']));
-    expect(watcher.lines).toHaveLength(4);
+    expect(JSON.parse(watcher.lines[2] as string)).toEqual({
+      kind: 'MESSAGE_KIND_RESET',
+      resumeToken: expect.any(String),
+    });
+    expect(new Set(texts().slice(3))).toEqual(new Set(['three', 'four']));
+    expect(watcher.lines).toHaveLength(5);
+    const resumed = programs.start(['watch', '--resume-token', resumeToken, '--address', second.info.uiAddress]);
+    await resumed.until(() => resumed.lines.length > 0);
+    expect(resumed.lines[0]).toMatch(/^\[reset: /);
   });
 
   test('peerster call supports unary and streaming methods of any service and reports gRPC errors', async () => {

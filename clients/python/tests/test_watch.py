@@ -12,8 +12,8 @@ from typing import TypeVar
 import grpc
 import pytest
 
-from peerster import EventKind, Node, PeersterError
-from peerster._resume import Backoff
+from peerster import EventKind, MessageKind, Node, PeersterError
+from peerster._resume import Backoff, Deduplicator
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
 from peerster.v1 import node_pb2_grpc
@@ -148,6 +148,7 @@ def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
     watched = Node(proxy.address)
     got: list[str] = []
     with watched.watch(timeout=60) as watch:
+        rumors = (message for message in watch if message.kind is not MessageKind.RESET)
         for number in range(DISCONNECTS):
             keeper.send(f"text {number}")
             if number % 10 == 5:
@@ -155,10 +156,10 @@ def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
                 node.process.kill()
                 node = peerster_node("alice", peers=[peer], flags=same_address)
                 proxy.set_target(node.address)
-            got.append(next(watch).text)
+            got.append(next(rumors).text)
             proxy.disconnect()
         keeper.send("the last")
-        assert next(watch).text == "the last"
+        assert next(rumors).text == "the last"
     assert got == [f"text {number}" for number in range(DISCONNECTS)]
     watched.close()
     proxy.close()
@@ -173,6 +174,60 @@ def test_watch_yields_new_rumors_that_reuse_ids_after_all_nodes_lose_their_memor
             assert [next(watch).text for _ in texts] == texts
             network.kill(["n1", "n2"])
             network.restart(["n1", "n2"], keep_memory=False)
+            assert next(watch).kind is MessageKind.RESET
+
+
+def test_watch_yields_a_reset_if_its_saved_token_belongs_to_a_lost_log(create_network: StartNetwork) -> None:
+    network = create_network("line", nodes=2)
+    network["n1"].send("a")
+    network.await_converged()
+    token = network["n2"].messages()[-1].resume_token
+    network["n2"].restart()
+    with network["n2"].watch(resume_token=token, origin="n1") as watch:
+        reset = next(watch)
+        assert (reset.kind, next(watch).text) == (MessageKind.RESET, "a")
+    with network["n2"].watch(resume_token=reset.resume_token) as watch:
+        assert next(watch).text == "a"
+
+
+def test_watch_yields_each_rumor_once_when_it_fails_over_between_members(peerster_node: StartNode) -> None:
+    a = peerster_node("a", flags=["-cluster=test"])
+    b = peerster_node("b", flags=["-cluster=test", f"-join={a.gossip_address}"])
+    for sender, receiver in ((a, b), (b, a)):
+        receiver.await_message(sender.send(b"old", topic="t"))
+    proxy = Proxy(a.address)
+    with Node(proxy.address) as balanced, balanced.watch(topic="t", timeout=60) as watch:
+        for number, member in enumerate((b, a, b)):
+            proxy.set_target(member.address)
+            proxy.disconnect()
+            member.send("other topic", topic="u")
+            member.send(bytes([number]), topic="t")
+            assert (next(watch).kind, next(watch).data) == (MessageKind.RESET, bytes([number]))
+    proxy.close()
+
+
+@pytest.mark.parametrize(
+    ("from_beginning", "log", "expected"),
+    [
+        (True, "1 2 3 reset 1 2 reset 1 2 3 4", "1 2 3 reset reset 4"),
+        (True, "1 2-3 4 reset 1 2 3 4 5 reset 1 2-3 4 5", "1 2-3 4 reset 2 3 5 reset"),
+        (True, "1 2 reset 1-4 5", "1 2 reset 3-4 5"),
+        (True, "3 4 reset 7 8 reset 1 2 3 4 5 6 7 8", "3 4 reset 7 8 reset 1 2 5 6"),
+        (False, "3 4 reset 1 2 3 4 5", "3 4 reset 5"),
+    ],
+)
+def test_deduplicator_drops_only_delivered_rumors(from_beginning: bool, log: str, expected: str) -> None:
+    seen, delivered = Deduplicator(from_beginning), []
+    for word in log.split():
+        first, _, last = word.partition("-")
+        entry = pb.NodeMessage(origin="a", epoch="e", kind=pb.MESSAGE_KIND_RESET)
+        if last:
+            entry.kind, entry.gap.first_id, entry.gap.last_id = pb.MESSAGE_KIND_GAP, int(first), int(last)
+        elif word != "reset":
+            entry.kind, entry.id = pb.MESSAGE_KIND_RUMOR, int(word)
+        if seen.add(entry):
+            delivered.append(f"{entry.gap.first_id}-{entry.gap.last_id}" if last else word)
+    assert " ".join(delivered) == expected
 
 
 class FlakyService(node_pb2_grpc.NodeServiceServicer):
@@ -181,11 +236,6 @@ class FlakyService(node_pb2_grpc.NodeServiceServicer):
     def __init__(self) -> None:
         self.streams = 0
         self.over = threading.Event()
-
-    def GetVersionVector(
-        self, request: pb.GetVersionVectorRequest, context: grpc.ServicerContext
-    ) -> pb.GetVersionVectorResponse:
-        return pb.GetVersionVectorResponse()
 
     def WatchRumors(
         self, request: pb.WatchRumorsRequest, context: grpc.ServicerContext

@@ -251,7 +251,8 @@ export class Node implements AsyncDisposable {
 
   /**
    * Yields the node's messages in log order, each exactly once. The watch resumes automatically after a lost
-   * connection or a restart of the node.
+   * connection or a restart of the node. If it continues in a different log, it first yields an entry of kind
+   * `MESSAGE_KIND_RESET`, after which messages may be repeated or missing.
    *
    * Await the result to be sure that the watch is subscribed, so that it receives every later message. `next()` is a
    * foreground wait, which runs an emulated network until a message arrives. A `for await` loop is a background

@@ -1,24 +1,22 @@
 // Resumable watches on top of the WatchRumors RPC.
 //
 // A watch delivers each message exactly once, in log order. After a lost connection it reconnects with the last resume
-// token. If the node has restarted with a new log, the node replays that log from the beginning, and `Deduplicator`
-// drops the rumors that the watch has already delivered.
+// token. If the token belongs to a different log, the node replays its log from the beginning. The watch then yields a
+// reset entry, and `Deduplicator` drops the rumors that the watch has already delivered.
 //
 // In an emulated network, time must advance only while the reader waits for a message, or runs would not be
 // deterministic. The stream itself therefore never advances time; a blocking ListMessages call does, and only
 // during a foreground wait. See "Watches and virtual time" in clients/README.md.
 
 import { type CallOptions, Status } from 'nice-grpc-common';
-import {
-  type Gap,
-  type MessageFilter,
-  MessageKind,
-  type NodeMessage,
-  type VersionVectorEntry,
-  type WatchRumorsRequest,
-  type WatchRumorsResponse,
+import type {
+  MessageFilter,
+  NodeMessage,
+  WatchRumorsRequest,
+  WatchRumorsResponse,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
+import { createResetEntry, Deduplicator } from './deduplicator.js';
 import { fromDuration, toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
@@ -192,15 +190,22 @@ class WatchState implements StreamState {
   start: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>;
   hasSubscribed = false;
   isVirtual = false;
-  readonly deduplicator = new Deduplicator();
+  private readonly deduplicator: Deduplicator;
 
   constructor({ from, resumeToken = '' }: WatchOptions) {
     this.start = { resumeToken, fromBeginning: resumeToken === '' && from === 'beginning' };
+    this.deduplicator = new Deduplicator(this.start.fromBeginning);
   }
 
-  /** Records the response's resume token and returns its new messages. */
+  /** Records the response's resume token and returns its new messages, or a reset entry. */
   read(response: WatchRumorsResponse): readonly NodeMessage[] {
-    const messages = response.event?.$case === 'batch' ? response.event.value.messages : [];
+    const { event } = response;
+    let messages = event?.$case === 'batch' ? event.value.messages : [];
+    if (event?.$case === 'subscribed') {
+      // The rumors that precede the watch would otherwise look new in a later log.
+      this.deduplicator.markSeen(event.value.versionVector);
+      if (event.value.logReset) messages = [createResetEntry(response.resumeToken)];
+    }
     const newMessages = messages.filter((message) => this.deduplicator.add(message));
     this.start = { resumeToken: response.resumeToken, fromBeginning: false };
     return newMessages;
@@ -242,8 +247,6 @@ async function* openStream(
       { ...state.start, filter, progressInterval },
       callOptions,
     )) {
-      if (response.event?.$case === 'subscribed')
-        await prepareDeduplicator(connection, state, response.event.value.logReset, callOptions);
       deadline.clear();
       checkStall(response, options);
       yield response;
@@ -301,22 +304,6 @@ export function virtualTimeoutError(summary: string, timeout: number, explanatio
 function timeoutError(timeout: number, explanation = ''): PeersterError {
   const message = `no message arrived within ${timeout} ms${explanation && `: ${explanation}`}`;
   return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
-}
-
-/**
- * Updates the deduplicator at the start of a stream. If the watch starts with `from: 'now'`, the node's existing rumors
- * are marked as seen. Otherwise, they would look new when the node receives them again after a restart.
- */
-async function prepareDeduplicator(
-  connection: Connection,
-  state: WatchState,
-  logReset: boolean,
-  options: CallOptions,
-): Promise<void> {
-  if (logReset) state.deduplicator.startNewLog();
-  if (state.hasSubscribed || state.start.fromBeginning || state.start.resumeToken !== '') return;
-  const { versionVector } = await connection.node.getVersionVector({}, options);
-  state.deduplicator.markSeen(versionVector);
 }
 
 /** Waits for `ms` milliseconds or until the signal aborts. */
@@ -427,71 +414,4 @@ export function toStartingWatch<Item>(
     // biome-ignore lint/suspicious/noThenProperty: awaiting a watch waits for its subscription.
     then: (onFulfilled, onRejected) => established().then(onFulfilled, onRejected), // oxlint-disable-line no-thenable
   });
-}
-
-/**
- * Recognizes rumors that a node delivers again after it restarts with a new log. A single log has no duplicates, so
- * each rumor is compared only with the rumors of earlier logs. Messages without an ID (private and simple messages)
- * cannot be recognized and always count as new.
- */
-export class Deduplicator {
-  /** Highest rumor ID seen in each ID sequence. The keys come from `keyOf`. */
-  private readonly highestIds = new Map<string, number>();
-  /** Snapshot of `highestIds` from the start of the current log. */
-  private earlierIds = new Map<string, number>();
-  /** First rumor seen in each ID sequence. The keys come from `keyOf`. */
-  private readonly firstRumors = new Map<string, NodeMessage>();
-
-  /** Records that the node has started a new log. */
-  startNewLog(): void {
-    this.earlierIds = new Map(this.highestIds);
-  }
-
-  /** Marks every rumor that a version vector covers as seen. */
-  markSeen(vector: readonly VersionVectorEntry[]): void {
-    for (const { origin, epoch, lastId } of vector) this.recordId(keyOf({ node: '', epoch, origin }), lastId);
-  }
-
-  /** Records a message and returns whether it is new. */
-  add(message: NodeMessage): boolean {
-    if (message.gap !== undefined) return this.addGap(keyOf(message), message.gap);
-    if (message.kind !== MessageKind.MESSAGE_KIND_RUMOR) return true;
-    const key = keyOf(message);
-    // A rumor that the node itself published after a restart is new, even if the node reused an ID.
-    const isOwn = message.receivedFrom === '';
-    if (!isOwn) this.detectIdReuse(key, message);
-    const isNew = isOwn || message.id > (this.earlierIds.get(key) ?? 0);
-    this.recordId(key, message.id);
-    return isNew;
-  }
-
-  /** Removes the IDs that earlier logs have covered from a gap, and returns whether any ID remains. */
-  private addGap(key: string, gap: Gap): boolean {
-    gap.firstId = Math.max(gap.firstId, (this.earlierIds.get(key) ?? 0) + 1);
-    this.recordId(key, gap.lastId);
-    return gap.firstId <= gap.lastId;
-  }
-
-  /**
-   * Resets the state for an origin if the ID of its first rumor reappears with a different text. This happens when the
-   * origin and every other node that had the rumor have lost their state, so the origin numbers its rumors from 1
-   * again.
-   */
-  private detectIdReuse(key: string, message: NodeMessage): void {
-    const first = this.firstRumors.get(key);
-    if (first !== undefined && (first.id !== message.id || first.text === message.text)) return;
-    this.firstRumors.set(key, message);
-    if (first === undefined) return;
-    this.highestIds.delete(key);
-    this.earlierIds.delete(key);
-  }
-
-  private recordId(key: string, id: number): void {
-    if (id > (this.highestIds.get(key) ?? 0)) this.highestIds.set(key, id);
-  }
-}
-
-/** Identifies a sequence of IDs. IDs are tracked per origin, per epoch and, in a network-wide watch, per node. */
-function keyOf({ node, epoch, origin }: Pick<NodeMessage, 'node' | 'epoch' | 'origin'>): string {
-  return `${node}\n${epoch ?? ''}\n${origin}`;
 }

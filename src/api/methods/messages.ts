@@ -7,6 +7,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import { summarize } from '../../core/rumors/log-entry.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
@@ -117,8 +118,9 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
   }, interval);
   const { clock } = context.control;
   try {
+    const versionVector = request.resumeToken === '' && !request.fromBeginning ? visibleVersionVector(context) : [];
     yield {
-      event: { $case: 'subscribed', value: { logReset: start.logReset, virtualTime: clock.isVirtual } },
+      event: { $case: 'subscribed', value: { logReset: start.logReset, virtualTime: clock.isVirtual, versionVector } },
       resumeToken: context.resumeTokenAt(position),
     };
     while (!signal.aborted) {
@@ -150,6 +152,20 @@ function progressInterval(request: WatchRumorsRequest): number {
       `invalid progress_interval of ${interval} ms: must be at least ${PROGRESS_INTERVAL_MS.min} ms`,
     );
   return Math.min(interval, MAX_TIMER_DELAY_MS);
+}
+
+/** Returns the version vector at `log.end`. It excludes unsaved entries, which a watch has yet to deliver. */
+function visibleVersionVector({ control, log }: ReadonlyServiceContext): VersionVectorEntry[] {
+  const firstUnsavedIds = new Map<string, number>();
+  for (let position = log.next - 1; position >= log.end; position--) {
+    const { origin, firstId } = summarize(log.at(position));
+    if (firstId > 0) firstUnsavedIds.set(origin, firstId);
+  }
+  return control
+    .query((node) => node.vector())
+    .map(({ identifier, nextId }) =>
+      toVersionVectorEntry({ identifier, nextId: firstUnsavedIds.get(identifier) ?? nextId }),
+    );
 }
 
 function resolveStart(

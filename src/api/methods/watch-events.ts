@@ -74,7 +74,10 @@ export const watchEvents: NodeHandler<'watchEvents', ReadonlyServiceContext> = a
   });
   try {
     yield {
-      payload: { $case: 'subscribed', value: { logReset: false, virtualTime: context.control.clock.isVirtual } },
+      payload: {
+        $case: 'subscribed',
+        value: { logReset: false, virtualTime: context.control.clock.isVirtual, versionVector: [] },
+      },
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();

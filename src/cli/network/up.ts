@@ -481,7 +481,7 @@ export async function watchDeliveries(
     for await (const message of nodes.watch({ from: 'beginning', filter, signal, advanceTime: false })) {
       const node = board.names.indexOf(message.node);
       // Ignore nodes that were added after the demo started.
-      const row = node < 0 || message.gap !== undefined ? undefined : board.record(node, message, clock());
+      const row = node < 0 || message.kind !== filter.kind ? undefined : board.record(node, message, clock());
       if (row !== undefined) onDelivery(node, row);
     }
   } catch (error) {

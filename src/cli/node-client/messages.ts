@@ -155,6 +155,8 @@ function formatMessage(message: NodeMessage): string {
   const { id, destination, node, topic } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
+  if (message.kind === MessageKind.MESSAGE_KIND_RESET)
+    return `${where}[reset: continuing in a different log; messages may be repeated or missing]\n`;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
   return `${escapeUnprintable(`${formatTimeOfDay(message.acceptTime)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
 }
@@ -304,7 +306,7 @@ const WATCH_EXAMPLES = [
 export const watchCommand = commanderCommand((io) =>
   nodeClientParser(
     'watch',
-    'Streams the messages that a node accepts until you press Ctrl-C. Reconnects automatically if the connection drops or the node restarts.',
+    'Streams the messages that a node accepts until you press Ctrl-C. Reconnects automatically if the connection drops or the node restarts. Prints a reset entry if the node has lost its log or another node answers.',
     WATCH_EXAMPLES,
   )
     .option(...JSON_OPTION)

@@ -1,13 +1,14 @@
 // The pseudo-node `peerster-node: *`, which merges the messages that all nodes of a network accept into one stream.
 //
 // The watch opens one WatchRumors stream per node, reopens it after a crash or restart, and includes nodes that join
-// later. Messages that a restarted node delivers again are deduplicated. The resume token combines the tokens of all
-// nodes, so a client can resume after its own restart.
+// later. If a node has lost its log, the watch delivers a reset entry for that node and deduplicates the messages that
+// the node delivers again. The resume token combines the tokens of all nodes, so a client can resume after its own
+// restart.
 
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
+import { createResetEntry, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
-import { Deduplicator } from '../../../clients/typescript/src/watch.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { toEntryFilter } from '../../api/messages/log-messages.js';
@@ -26,8 +27,8 @@ import { createPacer } from '../engines/time-slicing.js';
 import { foreignTokenError } from './resume-token-guard.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
-const { watchRumors, listMessages, getVersionVector } = methods;
-const SERVICE = { fullName, methods: { watchRumors, listMessages, getVersionVector } };
+const { watchRumors, listMessages } = methods;
+const SERVICE = { fullName, methods: { watchRumors, listMessages } };
 
 /** Delay before reopening the stream of a node that is still up, in milliseconds. */
 const RETRY_DELAY_MS = 50;
@@ -62,8 +63,6 @@ export function createAllNodesMethods(hosted: WatchedNetwork): RpcMethod[] {
   const handlers: ServiceHandlers<typeof SERVICE> = {
     watchRumors: (request, call) => new AllNodesWatch(hosted, request, call).responses(),
     listMessages: (request, call) => awaitMessage(hosted, request, call),
-    // Clients need no version vector, because the merged watch already removes duplicates after a restart.
-    getVersionVector: () => ({ versionVector: [] }),
   };
   return bindService(SERVICE, handlers);
 }
@@ -181,8 +180,6 @@ class AllNodesWatch {
   private readonly seen = new Map<string, Deduplicator>();
   /** Version vectors of the nodes that were unavailable when the watch started, by node name. */
   private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
-  /** Whether any node has lost the log that its resume token refers to. If so, that node may deliver messages again. */
-  private hasRestarted = false;
   private readonly followed = new Set<number>();
   private readonly queue: QueuedResponse[] = [];
   private readonly waiter = new Waiter();
@@ -227,7 +224,10 @@ class AllNodesWatch {
       this.checkFailure(); // Report an invalid request before confirming the subscription.
       this.isFromBeginning = true;
       yield {
-        event: { $case: 'subscribed', value: { logReset: this.hasRestarted, virtualTime: engine.time.isVirtual } },
+        event: {
+          $case: 'subscribed',
+          value: { logReset: false, virtualTime: engine.time.isVirtual, versionVector: [] },
+        },
         resumeToken: this.tokens.text,
       };
       for (; !signal.aborted; await this.waiter.wait()) {
@@ -291,7 +291,8 @@ class AllNodesWatch {
    * Always true if the node was never unavailable.
    */
   private isNewAt(node: string, message: api.NodeMessage): boolean {
-    const { acceptTime, id } = message;
+    const { acceptTime, id, kind } = message;
+    if (kind === api.MessageKind.MESSAGE_KIND_RESET) return true;
     const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
     return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(originOf(message)) ?? 0) : age > 0;
   }
@@ -324,7 +325,7 @@ class AllNodesWatch {
   }
 
   private deduplicatorFor(node: string): Deduplicator {
-    const seen = this.seen.get(node) ?? new Deduplicator();
+    const seen = this.seen.get(node) ?? new Deduplicator(this.request.resumeToken === '' && this.request.fromBeginning);
     this.seen.set(node, seen);
     return seen;
   }
@@ -363,7 +364,6 @@ class AllNodesWatch {
     const name = engine.names[node] as string;
     const token = this.tokens.get(name) ?? '';
     const start = { resumeToken: token, fromBeginning: token === '' && this.isFromBeginning };
-    if (!start.fromBeginning && token === '') this.deduplicatorFor(name).markSeen(this.versionVectorOf(node));
     const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
@@ -378,14 +378,19 @@ class AllNodesWatch {
 
   /**
    * Queues a node's response for the merged stream, and resolves once the response has been consumed. For a
-   * subscription confirmation, resolves immediately.
+   * subscription confirmation without a log reset, resolves immediately.
    */
   private async enqueue(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
+    if (response.event?.$case === 'subscribed' && response.event.value.logReset) {
+      // The node's token changes only with the reset entry, so that a client cannot resume past the entry unnoticed.
+      const messages = [createResetEntry(response.resumeToken)];
+      this.starting.delete(node);
+      return this.enqueue(node, name, { ...response, event: { $case: 'batch', value: { messages } } });
+    }
     if (response.event?.$case === 'subscribed') {
-      if (response.event.value.logReset) this.deduplicatorFor(name).startNewLog();
-      this.hasRestarted ||= response.event.value.logReset;
+      this.deduplicatorFor(name).markSeen(response.event.value.versionVector);
       this.tokens.set(name, response.resumeToken);
-      // Send a progress response, so that the client can replace a resume token that refers to the node's previous log.
+      // Send a progress response, so that the client's resume token includes this node's position.
       const progress = {
         event: { $case: 'progress', value: api.WatchProgress.create() },
         resumeToken: response.resumeToken,

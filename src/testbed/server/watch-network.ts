@@ -71,7 +71,10 @@ async function* streamEvents(
   });
   const stopListening = eventLog.listen(() => waiter.wake());
   try {
-    yield response({ $case: 'subscribed', value: { logReset, virtualTime: hosted.engine.time.isVirtual } });
+    yield response({
+      $case: 'subscribed',
+      value: { logReset, virtualTime: hosted.engine.time.isVirtual, versionVector: [] },
+    });
     while (!signal.aborted) {
       hosted.checkOpen();
       const missed = eventLog.oldest - position;
@@ -137,7 +140,10 @@ async function* streamAggregates(
   const resumeToken = encodeResumeToken(hosted.eventLog, hosted.incarnation, hosted.eventLog.end);
   try {
     yield {
-      event: { $case: 'subscribed', value: { logReset: false, virtualTime: hosted.engine.time.isVirtual } },
+      event: {
+        $case: 'subscribed',
+        value: { logReset: false, virtualTime: hosted.engine.time.isVirtual, versionVector: [] },
+      },
       resumeToken,
     };
     while (!signal.aborted) {

@@ -89,6 +89,19 @@ test('WatchRumors resumes from a token that was issued before a restart', async 
   ]);
 });
 
+test('the version vector of a new watch excludes the unsaved messages that the watch will deliver', async () => {
+  const ann = await start();
+  await publish(ann, 'one', 'two');
+  const { client } = await startTestServer(ann);
+  const log = ann.query((node) => node.log);
+  Object.defineProperty(log, 'end', { value: log.next - 1, configurable: true }); // Hides "two" like a pending write.
+  const watch = client.watchRumors({})[Symbol.asyncIterator]();
+  const { value } = await watch.next();
+  Reflect.deleteProperty(log, 'end');
+  await watch.return?.();
+  expect(value?.event).toMatchObject({ value: { versionVector: [{ origin: 'Ann', lastId: 1 }] } });
+});
+
 test('a request that is retried after a restart returns the original response and publishes nothing', async () => {
   const request = { text: 'once', requestId: 'r1' };
   const first = await start();

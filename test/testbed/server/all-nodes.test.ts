@@ -5,7 +5,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Network } from '../../../clients/typescript/src/network.js';
 import type { NetworkOptions } from '../../../clients/typescript/src/network-options.js';
 import { LocalNodeRoute } from '../../../src/api/node-route.js';
-import type { NodeMessage, WatchRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
+import { MessageKind, type NodeMessage, type WatchRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { collect, stepReader } from '../../api/test-server.js';
 import { type NodeClient, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
@@ -68,6 +68,8 @@ test('a watch of all nodes sends a progress update when it skips duplicate messa
   await networks.crashNodes({ nodes: { names: ['n3'] } });
   await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   await networks.awaitConverged({}); // n3 receives the message a second time.
+  const reset = { kind: MessageKind.MESSAGE_KIND_RESET, node: 'n3' };
+  expect((await responses.next()).value?.event).toMatchObject({ value: { messages: [reset] } });
   for (let pageToken = 'unread'; pageToken !== ''; ) {
     const { value } = await responses.next();
     expect(value?.event?.$case).toBe('progress'); // Progress must arrive immediately, not after the usual ten seconds.
@@ -75,6 +77,23 @@ test('a watch of all nodes sends a progress update when it skips duplicate messa
       .nextPageToken;
   }
   await responses.return?.();
+});
+
+test('a resumed watch of all nodes reports a lost log until the client has read the reset entry', async () => {
+  const { node, networks } = await startTestNetwork('line', 2);
+  const filter = { origin: 'n1', kind: MessageKind.MESSAGE_KIND_RUMOR, conversation: '', topic: '' };
+  await node('n1').sendMessage({ text: 'a' });
+  await networks.awaitConverged({});
+  const saved = (await read(node('*'), 2, { fromBeginning: true })).at(-1)?.resumeToken ?? '';
+  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_LOST, crashFirst: true });
+  await networks.awaitConverged({});
+  const { resumeToken } = await stepReader(node('*').watchRumors({ resumeToken: saved })).next();
+  const [reset] = await read(node('*'), 1, { resumeToken, filter });
+  expect(reset).toMatchObject({ kind: MessageKind.MESSAGE_KIND_RESET, node: 'n2' });
+  expect(deliveries(await read(node('*'), 1, { resumeToken: reset?.resumeToken ?? '' }))).toEqual(['a at n2']);
+  await expect(read(node('n1'), 1, { filter: { ...filter, kind: MessageKind.MESSAGE_KIND_RESET } })).rejects.toThrow(
+    'invalid filter.kind value 5',
+  );
 });
 
 test('a watch of all nodes continues across crashes, restarts and node additions without repeating messages', async () => {
@@ -192,12 +211,12 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
   },
 );
 
-/** Returns the texts of the next `count` messages. */
+/** Returns the texts of the next `count` messages, without reset entries. */
 async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Promise<string[]> {
   const texts: string[] = [];
   while (texts.length < count) {
     const { value } = await watch.next();
-    if (value !== undefined) texts.push(value.text);
+    if (value !== undefined && value.kind !== MessageKind.MESSAGE_KIND_RESET) texts.push(value.text);
   }
   return texts;
 }

@@ -80,7 +80,10 @@ test('WatchNetwork resumes after an interruption without gaps or duplicates', as
   cut.abort();
   await networks.advance({ duration: toDuration(2_000) });
   const again = stepReader(networks.watchNetwork({ resumeToken: response.resumeToken }));
-  expect((await again.next()).event).toEqual({ $case: 'subscribed', value: { logReset: false, virtualTime: true } });
+  expect((await again.next()).event).toEqual({
+    $case: 'subscribed',
+    value: { logReset: false, virtualTime: true, versionVector: [] },
+  });
   const after = await collect(again, 5);
   expect(after[0]?.offset).toBe((seen.at(-1)?.offset ?? 0n) + 1n);
 });

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 from peerster.v1 import node_pb2 as pb
 
@@ -40,84 +42,121 @@ class ResumeState:
             resume_token=resume_token or "", from_beginning=from_beginning and not resume_token, filter=message_filter
         )
         """The request for the next subscription."""
-        self.subscribed = False
-        self._seen = Deduplicator()
-
-    @property
-    def needs_vector(self) -> bool:
-        """Whether the watch must fetch the node's version vector before it starts.
-
-        A watch that starts at the end of the log must treat existing rumors as seen, because the node will accept them
-        again if it restarts without its log.
-        """
-        return not (self.subscribed or self.request.from_beginning or self.request.resume_token)
-
-    def begin(self, log_reset: bool, vector: Iterable[pb.VersionVectorEntry]) -> None:
-        """Records that a subscription has been established."""
-        if log_reset:
-            self._seen.restart()
-        self._seen.mark_seen(vector)
-        self.subscribed = True
+        self._seen = Deduplicator(self.request.from_beginning)
 
     def read(self, response: pb.WatchRumorsResponse) -> list[pb.NodeMessage]:
-        """Advances the resume token and returns the response's messages, without duplicates."""
-        new_messages = [message for message in response.batch.messages if self._seen.add(message)]
+        """Advances the resume token and returns the response's messages without duplicates, or a reset entry."""
+        messages: Iterable[pb.NodeMessage] = response.batch.messages
+        # The rumors that precede the watch would otherwise look new in a later log.
+        self._seen.mark_seen(response.subscribed.version_vector)
+        if response.subscribed.log_reset:
+            messages = [pb.NodeMessage(kind=pb.MESSAGE_KIND_RESET, resume_token=response.resume_token)]
         self.request.resume_token = response.resume_token
-        return new_messages
+        return [message for message in messages if self._seen.add(message)]
 
 
-_Key = tuple[str, str, str]
-"""(node, epoch, origin). A network-wide watch tracks each node separately, and IDs restart in each epoch."""
+@dataclass
+class _IdRange:
+    """An inclusive range of rumor IDs."""
+
+    first: int
+    last: int
+
+
+class _Sequence:
+    """The IDs that a watch has read from one origin and epoch at one node."""
+
+    def __init__(self) -> None:
+        self.first_rumor: pb.NodeMessage | None = None  # The first rumor from a peer. Set only outside a cluster.
+        self._earlier: list[_IdRange] = []
+        self._current: list[_IdRange] = []
+        self._is_open = False  # Whether the next rumor extends the last current range. False after a gap.
+        self._last_id = 0  # The highest ID that was delivered or reported in a gap.
+        self._earlier_last_id = 0
+
+    def start_new_log(self) -> None:
+        self._earlier = self._current + [
+            old
+            for old in self._earlier
+            if not any(new.first <= old.first and old.last <= new.last for new in self._current)
+        ]
+        self._current = []
+        self._is_open = False
+        self._earlier_last_id = self._last_id
+
+    def record(self, first: int, last: int) -> None:
+        """Records a range of IDs. If a range is open, extends that range instead."""
+        if not self._is_open:
+            self._current.append(_IdRange(first, last))
+            self._is_open = True
+        self._current[-1].last = max(self._current[-1].last, last)
+        self._last_id = max(self._last_id, last)
+
+    def is_in_earlier_log(self, rumor_id: int) -> bool:
+        return any(ids.first <= rumor_id <= ids.last for ids in self._earlier)
+
+    def add_gap(self, gap: pb.Gap) -> bool:
+        """Removes the IDs that earlier logs have covered from a gap, and returns whether any ID remains."""
+        gap.first_id = max(gap.first_id, self._earlier_last_id + 1)
+        self._is_open = False
+        self._last_id = max(self._last_id, gap.last_id)
+        return gap.first_id <= gap.last_id
+
+
+_Key = tuple[str, str]
+"""(epoch, origin). IDs restart in each epoch."""
 
 
 class Deduplicator:
-    """Filters out rumors that a node accepts for a second time after it restarts with an empty log.
+    """Filters out rumors that a watch reads again after a log reset.
 
-    A single log contains no duplicates, so IDs are compared only with those from earlier logs. Messages without an ID
-    cannot be recognized and always pass.
+    A log has the rumors of each origin and epoch in ID order, without duplicates. A watch has therefore delivered every
+    matching rumor between the first and the last ID that it has read from a log, except for gaps. A rumor in a later
+    log is dropped only if such a range contains its ID. The highest ID alone would not be enough, because a later log
+    can have rumors that an earlier log had skipped or evicted. Messages without an ID always pass.
     """
 
-    def __init__(self) -> None:
-        self._highest: dict[_Key, int] = {}
-        self._earlier: dict[_Key, int] = {}
-        self._first: dict[_Key, pb.NodeMessage] = {}
-
-    def restart(self) -> None:
-        """Records that the node has started a new log."""
-        self._earlier = dict(self._highest)
+    def __init__(self, from_beginning: bool) -> None:
+        # The node name is empty except in a network-wide watch.
+        self._nodes: defaultdict[str, dict[_Key, _Sequence]] = defaultdict(dict)
+        # Whether the IDs below the first ID of a new sequence precede the start of the watch, and so count as seen.
+        self._starts_mid_log = not from_beginning
 
     def mark_seen(self, origins: Iterable[pb.VersionVectorEntry]) -> None:
         """Marks every rumor in a version vector as seen."""
         for entry in origins:
-            self._record(("", entry.epoch, entry.origin), entry.last_id)
+            self._sequence("", (entry.epoch, entry.origin)).record(1, entry.last_id)
 
     def add(self, message: pb.NodeMessage) -> bool:
-        """Records a message and returns whether it is new."""
+        """Records an entry and returns whether the watch must deliver it."""
+        if message.kind == pb.MESSAGE_KIND_RESET:
+            self._starts_mid_log = False
+            for sequence in self._nodes[message.node].values():
+                sequence.start_new_log()
         if message.kind not in (pb.MESSAGE_KIND_RUMOR, pb.MESSAGE_KIND_GAP):
             return True
-        key = (message.node, message.epoch, message.origin)
+        key = (message.epoch, message.origin)
+        sequence = self._sequence(message.node, key)
         if message.kind == pb.MESSAGE_KIND_GAP:
-            # Report only the IDs that earlier logs have not covered.
-            message.gap.first_id = max(message.gap.first_id, self._earlier.get(key, 0) + 1)
-            self._record(key, message.gap.last_id)
-            return message.gap.first_id <= message.gap.last_id
-        # A rumor that the node itself published is always new, even if it reuses an ID from before a restart.
+            return sequence.add_gap(message.gap)
+        # Outside a cluster there are no epochs, and a restarted node can publish a new rumor with a used ID.
+        can_reuse_id = message.epoch == ""
         is_own = message.received_from == ""
-        if not is_own:
-            self._detect_id_reuse(key, message)
-        is_new = is_own or message.id > self._earlier.get(key, 0)
-        self._record(key, message.id)
-        return is_new
+        if can_reuse_id and not is_own:
+            # If the first ID that was seen reappears with a different text, every node that had the rumor has lost its
+            # state and the origin is numbering its rumors from 1 again.
+            first = sequence.first_rumor
+            if first is not None and first.id == message.id and first.text != message.text:
+                sequence = self._nodes[message.node][key] = _Sequence()
+            if sequence.first_rumor is None:
+                sequence.first_rumor = message
+        sequence.record(message.id, message.id)
+        return (can_reuse_id and is_own) or not sequence.is_in_earlier_log(message.id)
 
-    def _detect_id_reuse(self, key: _Key, message: pb.NodeMessage) -> None:
-        # If the first ID that was seen reappears with a different text, every node that had the rumor has lost its
-        # state and the origin is numbering its rumors from 1 again.
-        first = self._first.setdefault(key, message)
-        if first.id == message.id and first.text != message.text:
-            self._first[key] = message
-            self._highest.pop(key, None)
-            self._earlier.pop(key, None)
-
-    def _record(self, key: _Key, rumor_id: int) -> None:
-        if rumor_id > self._highest.get(key, 0):
-            self._highest[key] = rumor_id
+    def _sequence(self, node: str, key: _Key) -> _Sequence:
+        sequences = self._nodes[node]
+        if key not in sequences:
+            sequences[key] = _Sequence()
+            if self._starts_mid_log:
+                sequences[key].record(1, 0)
+        return sequences[key]

@@ -101,6 +101,11 @@ class MessageKind(_StrEnum):
     """A message that is routed to one destination."""
     GAP = "gap"
     """A notice that the node has skipped rumors. A filter for ``RUMOR`` also matches gaps."""
+    RESET = "reset"
+    """A notice that a watch continues in a different log, so messages may be repeated or missing.
+
+    The entry passes every filter. It has only a ``resume_token`` and, in ``Network.watch``, a ``node``.
+    """
 
 
 class GapReason(_StrEnum):

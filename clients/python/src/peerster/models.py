@@ -54,7 +54,7 @@ class Message:
         kind: Delivery mode.
         origin: Name of the node that published the message.
         id: Sequence number within the origin, starting at 1. 0 for simple and private messages.
-        text: Payload of a text message. Empty for a binary message and for a gap.
+        text: Payload of a text message. Empty for a binary message, a gap and a reset.
         data: Payload of a binary message, otherwise None.
         topic: Topic of the message. Empty if it has none.
         gap: Skipped rumors of ``origin`` if ``kind`` is ``GAP``, otherwise None.
@@ -85,6 +85,8 @@ class Message:
     def __repr__(self) -> str:
         node = f", node={self.node!r}" if self.node else ""
         destination = f", destination={self.destination!r}" if self.destination else ""
+        if self.kind is MessageKind.RESET:
+            return f"Message(kind={self.kind!r}{node})"
         header = f"kind={self.kind!r}, origin={self.origin!r}, id={self.id}"
         if self.gap is not None:
             return f"Message({header}, gap={self.gap!r}{node})"

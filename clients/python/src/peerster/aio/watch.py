@@ -207,6 +207,9 @@ class _ReconnectingWatch(AsyncIterator[_Item], Generic[_Item, _Response]):
 class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
     """An iterator over messages, returned by ``Node.watch`` and ``Network.watch``.
 
+    If the watch continues in a different log, because the node has lost its data or another node answers, it yields an
+    entry of kind ``MessageKind.RESET``. Messages may be repeated or missing after that entry.
+
     If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. In a network, the
     error explains why matching private messages have not arrived. The watch remains usable and no message is lost.
     A foreground wait runs an emulated network only until the next message arrives. See ``Node.watch``.
@@ -278,16 +281,8 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         first = await self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
         self._virtual = first.subscribed.virtual_time
         self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
-        self._resume.begin(first.subscribed.log_reset, await self._initial_vector())
-        self._resume.read(first)
+        self._buffer.extend(convert(Message, message) for message in self._resume.read(first))
         self._subscribed = True
-
-    async def _initial_vector(self) -> list[pb.VersionVectorEntry]:
-        if not self._resume.needs_vector:
-            return []
-        return list(
-            (await call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest(), self._metadata)).version_vector
-        )
 
 
 class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMembersResponse]):
