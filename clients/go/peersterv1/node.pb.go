@@ -69,6 +69,11 @@ const (
 	MessageKind_MESSAGE_KIND_PRIVATE MessageKind = 3
 	// Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`.
 	MessageKind_MESSAGE_KIND_GAP MessageKind = 4
+	// Not a message, but a notice that a watch continues at the beginning of a different log, so messages may be repeated
+	// or missing. The entry has only a `resume_token` and, in a watch of all nodes, a `node`. It passes every filter and
+	// is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
+	// libraries convert to this entry.
+	MessageKind_MESSAGE_KIND_RESET MessageKind = 5
 )
 
 // Enum value maps for MessageKind.
@@ -79,6 +84,7 @@ var (
 		2: "MESSAGE_KIND_SIMPLE",
 		3: "MESSAGE_KIND_PRIVATE",
 		4: "MESSAGE_KIND_GAP",
+		5: "MESSAGE_KIND_RESET",
 	}
 	MessageKind_value = map[string]int32{
 		"MESSAGE_KIND_UNSPECIFIED": 0,
@@ -86,6 +92,7 @@ var (
 		"MESSAGE_KIND_SIMPLE":      2,
 		"MESSAGE_KIND_PRIVATE":     3,
 		"MESSAGE_KIND_GAP":         4,
+		"MESSAGE_KIND_RESET":       5,
 	}
 )
 
@@ -748,7 +755,7 @@ func (x *Gap) GetReason() GapReason {
 // A message that a node has accepted into its log.
 type NodeMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The type of the message: rumor, simple, private or gap.
+	// The type of the message: rumor, simple, private, gap or reset.
 	Kind MessageKind `protobuf:"varint,1,opt,name=kind,proto3,enum=peerster.v1.MessageKind" json:"kind,omitempty"`
 	// The name of the node that published the message.
 	Origin string `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
@@ -2470,8 +2477,11 @@ type WatchRumorsRequest struct {
 	// Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
 	// minimum is 100 ms.
 	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Optional. If true, the virtual time of an emulated network advances while this stream waits for messages, up to one
+	// minute past the last message. Has no effect on nodes that run in real time.
+	AdvanceTime   bool `protobuf:"varint,5,opt,name=advance_time,json=advanceTime,proto3" json:"advance_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchRumorsRequest) Reset() {
@@ -2530,6 +2540,13 @@ func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
 		return x.ProgressInterval
 	}
 	return nil
+}
+
+func (x *WatchRumorsRequest) GetAdvanceTime() bool {
+	if x != nil {
+		return x.AdvanceTime
+	}
+	return false
 }
 
 // Response message for NodeService.WatchRumors.
@@ -2653,8 +2670,11 @@ type Subscribed struct {
 	// restored from a backup. In that case, the stream starts at the beginning of the current log.
 	LogReset bool `protobuf:"varint,1,opt,name=log_reset,json=logReset,proto3" json:"log_reset,omitempty"`
 	// True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
-	// example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
-	VirtualTime   bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
+	// example AwaitRumors, ListMessages with `wait_timeout`, or WatchRumors with `advance_time`.
+	VirtualTime bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
+	// The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
+	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+	VersionVector []*VersionVectorEntry `protobuf:"bytes,3,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2701,6 +2721,13 @@ func (x *Subscribed) GetVirtualTime() bool {
 		return x.VirtualTime
 	}
 	return false
+}
+
+func (x *Subscribed) GetVersionVector() []*VersionVectorEntry {
+	if x != nil {
+		return x.VersionVector
+	}
+	return nil
 }
 
 // A group of messages that is delivered in one WatchRumors response.
@@ -2752,13 +2779,7 @@ func (x *MessageBatch) GetMessages() []*NodeMessage {
 
 // A heartbeat that WatchRumors sends while the stream is idle.
 type WatchProgress struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// A description of a matching message that would arrive if virtual time advanced. Set only in an emulated network,
-	// and only if no fault blocks the message.
-	PendingMessage string `protobuf:"bytes,1,opt,name=pending_message,json=pendingMessage,proto3" json:"pending_message,omitempty"`
-	// The real time for which the heartbeats of this stream have reported a pending message without any change in virtual
-	// time. A growing value indicates that no client is advancing the clock.
-	StallDuration *durationpb.Duration `protobuf:"bytes,2,opt,name=stall_duration,json=stallDuration,proto3" json:"stall_duration,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2791,20 +2812,6 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
-}
-
-func (x *WatchProgress) GetPendingMessage() string {
-	if x != nil {
-		return x.PendingMessage
-	}
-	return ""
-}
-
-func (x *WatchProgress) GetStallDuration() *durationpb.Duration {
-	if x != nil {
-		return x.StallDuration
-	}
-	return nil
 }
 
 // Request message for NodeService.AddPeer.
@@ -6545,12 +6552,13 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
 	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
-	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\xee\x01\n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\xfd\x01\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
-	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressIntervalJ\x04\b\x05\x10\x06R\fadvance_time\"\xe9\x01\n" +
+	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12!\n" +
+	"\fadvance_time\x18\x05 \x01(\bR\vadvanceTime\"\xe9\x01\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
@@ -6558,16 +6566,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05batch\x18\x02 \x01(\v2\x19.peerster.v1.MessageBatchH\x00R\x05batch\x128\n" +
 	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x12!\n" +
 	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
-	"\x05event\"L\n" +
+	"\x05event\"\x94\x01\n" +
 	"\n" +
 	"Subscribed\x12\x1b\n" +
 	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +
-	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\"D\n" +
+	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\x12F\n" +
+	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"D\n" +
 	"\fMessageBatch\x124\n" +
-	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"z\n" +
-	"\rWatchProgress\x12'\n" +
-	"\x0fpending_message\x18\x01 \x01(\tR\x0ependingMessage\x12@\n" +
-	"\x0estall_duration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\rstallDuration\"*\n" +
+	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"\x0f\n" +
+	"\rWatchProgress\"*\n" +
 	"\x0eAddPeerRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"8\n" +
 	"\x0fAddPeerResponse\x12%\n" +
@@ -6796,13 +6803,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05_dataB\b\n" +
 	"\x06_epoch\"\x11\n" +
 	"\x0fShutdownRequest\"\x12\n" +
-	"\x10ShutdownResponse*\x8c\x01\n" +
+	"\x10ShutdownResponse*\xa4\x01\n" +
 	"\vMessageKind\x12\x1c\n" +
 	"\x18MESSAGE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12MESSAGE_KIND_RUMOR\x10\x01\x12\x17\n" +
 	"\x13MESSAGE_KIND_SIMPLE\x10\x02\x12\x18\n" +
 	"\x14MESSAGE_KIND_PRIVATE\x10\x03\x12\x14\n" +
-	"\x10MESSAGE_KIND_GAP\x10\x04*\\\n" +
+	"\x10MESSAGE_KIND_GAP\x10\x04\x12\x16\n" +
+	"\x12MESSAGE_KIND_RESET\x10\x05*\\\n" +
 	"\tGapReason\x12\x1a\n" +
 	"\x16GAP_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16GAP_REASON_UNAVAILABLE\x10\x01\x12\x17\n" +
@@ -7048,8 +7056,8 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	31,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	32,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
 	33,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	10,  // 28: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	98,  // 29: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	11,  // 28: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	10,  // 29: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
 	40,  // 30: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
 	40,  // 31: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
 	97,  // 32: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp

@@ -180,7 +180,8 @@ type NodeServiceClient interface {
 	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
 	//
 	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-	// continues across node crashes and restarts.
+	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
 	//
 	// Errors:
 	//
@@ -842,7 +843,8 @@ type NodeServiceServer interface {
 	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
 	//
 	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-	// continues across node crashes and restarts.
+	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
 	//
 	// Errors:
 	//

@@ -60,6 +60,13 @@ export enum MessageKind {
   MESSAGE_KIND_PRIVATE = 3,
   /** MESSAGE_KIND_GAP - Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`. */
   MESSAGE_KIND_GAP = 4,
+  /**
+   * MESSAGE_KIND_RESET - Not a message, but a notice that a watch continues at the beginning of a different log, so messages may be repeated
+   * or missing. The entry has only a `resume_token` and, in a watch of all nodes, a `node`. It passes every filter and
+   * is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
+   * libraries convert to this entry.
+   */
+  MESSAGE_KIND_RESET = 5,
   UNRECOGNIZED = -1,
 }
 
@@ -80,6 +87,9 @@ export function messageKindFromJSON(object: any): MessageKind {
     case 4:
     case "MESSAGE_KIND_GAP":
       return MessageKind.MESSAGE_KIND_GAP;
+    case 5:
+    case "MESSAGE_KIND_RESET":
+      return MessageKind.MESSAGE_KIND_RESET;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -99,6 +109,8 @@ export function messageKindToJSON(object: MessageKind): string {
       return "MESSAGE_KIND_PRIVATE";
     case MessageKind.MESSAGE_KIND_GAP:
       return "MESSAGE_KIND_GAP";
+    case MessageKind.MESSAGE_KIND_RESET:
+      return "MESSAGE_KIND_RESET";
     case MessageKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -717,7 +729,7 @@ export interface Gap {
 
 /** A message that a node has accepted into its log. */
 export interface NodeMessage {
-  /** The type of the message: rumor, simple, private or gap. */
+  /** The type of the message: rumor, simple, private, gap or reset. */
   kind: MessageKind;
   /** The name of the node that published the message. */
   origin: string;
@@ -1226,6 +1238,11 @@ export interface Subscribed {
    * example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
    */
   virtualTime: boolean;
+  /**
+   * The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
+   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+   */
+  versionVector: VersionVectorEntry[];
 }
 
 /** A group of messages that is delivered in one WatchRumors response. */
@@ -5379,7 +5396,7 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
 };
 
 function createBaseSubscribed(): Subscribed {
-  return { logReset: false, virtualTime: false };
+  return { logReset: false, virtualTime: false, versionVector: [] };
 }
 
 export const Subscribed: MessageFns<Subscribed> = {
@@ -5389,6 +5406,9 @@ export const Subscribed: MessageFns<Subscribed> = {
     }
     if (message.virtualTime !== false) {
       writer.uint32(16).bool(message.virtualTime);
+    }
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -5422,6 +5442,14 @@ export const Subscribed: MessageFns<Subscribed> = {
             message.virtualTime = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5446,6 +5474,11 @@ export const Subscribed: MessageFns<Subscribed> = {
         : isSet(object.virtual_time)
         ? globalThis.Boolean(object.virtual_time)
         : false,
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : [],
     };
   },
 
@@ -5457,6 +5490,9 @@ export const Subscribed: MessageFns<Subscribed> = {
     if (message.virtualTime !== false) {
       obj.virtualTime = message.virtualTime;
     }
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
+    }
     return obj;
   },
 
@@ -5467,6 +5503,7 @@ export const Subscribed: MessageFns<Subscribed> = {
     const message = createBaseSubscribed();
     message.logReset = object.logReset ?? false;
     message.virtualTime = object.virtualTime ?? false;
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     return message;
   },
 };
@@ -11844,7 +11881,8 @@ export const NodeServiceDefinition = {
      * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
      *
      * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-     * continues across node crashes and restarts.
+     * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+     * MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
      *
      * Errors:
      *
@@ -12382,7 +12420,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
    *
    * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-   * continues across node crashes and restarts.
+   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
    *
    * Errors:
    *
@@ -12812,7 +12851,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
    *
    * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-   * continues across node crashes and restarts.
+   * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
    *
    * Errors:
    *

@@ -68,6 +68,12 @@ class _MessageKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._En
     """A private message, which is routed to a single destination."""
     MESSAGE_KIND_GAP: _MessageKind.ValueType  # 4
     """Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`."""
+    MESSAGE_KIND_RESET: _MessageKind.ValueType  # 5
+    """Not a message, but a notice that a watch continues at the beginning of a different log, so messages may be repeated
+    or missing. The entry has only a `resume_token` and, in a watch of all nodes, a `node`. It passes every filter and
+    is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
+    libraries convert to this entry.
+    """
 
 class MessageKind(_MessageKind, metaclass=_MessageKindEnumTypeWrapper):
     """The type of a message in a node's log."""
@@ -82,6 +88,12 @@ MESSAGE_KIND_PRIVATE: MessageKind.ValueType  # 3
 """A private message, which is routed to a single destination."""
 MESSAGE_KIND_GAP: MessageKind.ValueType  # 4
 """Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`."""
+MESSAGE_KIND_RESET: MessageKind.ValueType  # 5
+"""Not a message, but a notice that a watch continues at the beginning of a different log, so messages may be repeated
+or missing. The entry has only a `resume_token` and, in a watch of all nodes, a `node`. It passes every filter and
+is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
+libraries convert to this entry.
+"""
 global___MessageKind = MessageKind
 
 class _GapReason:
@@ -487,7 +499,7 @@ class NodeMessage(google.protobuf.message.Message):
     NODE_FIELD_NUMBER: builtins.int
     EPOCH_FIELD_NUMBER: builtins.int
     kind: global___MessageKind.ValueType
-    """The type of the message: rumor, simple, private or gap."""
+    """The type of the message: rumor, simple, private, gap or reset."""
     origin: builtins.str
     """The name of the node that published the message."""
     id: builtins.int
@@ -1416,6 +1428,7 @@ class Subscribed(google.protobuf.message.Message):
 
     LOG_RESET_FIELD_NUMBER: builtins.int
     VIRTUAL_TIME_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     log_reset: builtins.bool
     """True if the resume token belongs to a different log, for example because the node restarted without its data or was
     restored from a backup. In that case, the stream starts at the beginning of the current log.
@@ -1424,13 +1437,20 @@ class Subscribed(google.protobuf.message.Message):
     """True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
     example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
     """
+    @property
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+        """The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
+        starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+        """
+
     def __init__(
         self,
         *,
         log_reset: builtins.bool = ...,
         virtual_time: builtins.bool = ...,
+        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["log_reset", b"log_reset", "virtual_time", b"virtual_time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["log_reset", b"log_reset", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
 
 global___Subscribed = Subscribed
 

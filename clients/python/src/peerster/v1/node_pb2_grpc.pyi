@@ -170,7 +170,8 @@ class NodeServiceStub:
     log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
 
     To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-    continues across node crashes and restarts.
+    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+    MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
 
     Errors:
 
@@ -624,7 +625,8 @@ class NodeServiceAsyncStub:
     log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
 
     To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-    continues across node crashes and restarts.
+    continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+    MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
 
     Errors:
 
@@ -1088,7 +1090,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
 
         To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
-        continues across node crashes and restarts.
+        continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
+        MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
 
         Errors:
 
