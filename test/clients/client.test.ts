@@ -164,6 +164,14 @@ describe('Network and Node', () => {
     expect(texts).toEqual(['one', 'two']);
   });
 
+  test('Node.events reports the number of events that the node has dropped', async () => {
+    const watchEvents = () => [{ payload: { $case: 'missedEventCount', value: 3n } }];
+    const node = new Node({ address: 'x', node: { watchEvents } as never, close: () => {} });
+    const onMissed = vi.fn<(count: number) => void>();
+    await node.events([], { onMissed }).next();
+    expect(onMissed).toHaveBeenCalledExactlyOnceWith(3);
+  });
+
   test('Network.create closes the connection if the server rejects the request', async () => {
     const close = vi.fn<() => void>();
     const networks = { createNetwork: () => Promise.reject(new Error('no such topology')) };

@@ -289,15 +289,21 @@ export class Node implements AsyncDisposable {
    * Yields the node's trace events as they occur. Unlike a watch, the stream does not resume after a lost connection.
    *
    * @param kinds - Event kinds to receive. Default: all kinds.
-   * @param options - `onSubscribed` is called once the stream is established.
+   * @param options - `onSubscribed` is called once the stream is established. `onMissed` is called with the number of
+   *   events that the node has dropped because the caller was reading too slowly.
    */
   async *events(
     kinds: readonly EventKind[] = [],
-    { onSubscribed, ...options }: CallOptions & { onSubscribed?: () => void } = {},
+    {
+      onSubscribed,
+      onMissed,
+      ...options
+    }: CallOptions & { onSubscribed?: () => void; onMissed?: (count: number) => void } = {},
   ): AsyncGenerator<TraceEvent, void> {
     for await (const { payload } of this.rpc.watchEvents({ kinds: [...kinds] }, options)) {
       if (payload?.$case === 'subscribed') onSubscribed?.();
       else if (payload?.$case === 'event') yield payload.value;
+      else if (payload?.$case === 'missedEventCount') onMissed?.(Number(payload.value));
     }
   }
 
