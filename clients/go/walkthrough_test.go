@@ -42,6 +42,7 @@ func TestWalkthrough(t *testing.T) {
 	expectEqual(t, peerster.Names(must(network.RunningNodes(ctx))(t)...), "[n1 n2 n3 n5]")
 	must(n1.Send(ctx, "while down"))(t)
 	check(t, n4.Restart(ctx))
+	expectEqual(t, must(watch.Next())(t).Kind, peerster.MessageReset)
 	expectEqual(t, must(watch.Next())(t).Text, "while down")
 	watch.Close()
 	if _, err := watch.Next(); !errors.Is(err, context.Canceled) {
