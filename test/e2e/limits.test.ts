@@ -113,8 +113,8 @@ inThoroughMode(() =>
       await Promise.race([flood(socket, gossip), ended]);
       const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
       expect(status).toBe(0);
-      const { next, oldestOffset } = JSON.parse(lines[0] as string).node as Record<'next' | 'oldestOffset', string>;
-      expect(decodePosition(next)).toBe(RUMORS);
+      const { resumeToken, oldestOffset } = JSON.parse(lines[0] as string).node as Record<'resumeToken' | 'oldestOffset', string>;
+      expect(decodePosition(resumeToken)).toBe(RUMORS);
       expect(Number(oldestOffset)).toBeGreaterThan(1);
       ended.catch(() => {});
     } finally {
