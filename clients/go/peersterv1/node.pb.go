@@ -2477,11 +2477,8 @@ type WatchRumorsRequest struct {
 	// Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
 	// minimum is 100 ms.
 	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
-	// Optional. If true, the virtual time of an emulated network advances while this stream waits for messages, up to one
-	// minute past the last message. Has no effect on nodes that run in real time.
-	AdvanceTime   bool `protobuf:"varint,5,opt,name=advance_time,json=advanceTime,proto3" json:"advance_time,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *WatchRumorsRequest) Reset() {
@@ -2540,13 +2537,6 @@ func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
 		return x.ProgressInterval
 	}
 	return nil
-}
-
-func (x *WatchRumorsRequest) GetAdvanceTime() bool {
-	if x != nil {
-		return x.AdvanceTime
-	}
-	return false
 }
 
 // Response message for NodeService.WatchRumors.
@@ -2670,7 +2660,7 @@ type Subscribed struct {
 	// restored from a backup. In that case, the stream starts at the beginning of the current log.
 	LogReset bool `protobuf:"varint,1,opt,name=log_reset,json=logReset,proto3" json:"log_reset,omitempty"`
 	// True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
-	// example AwaitRumors, ListMessages with `wait_timeout`, or WatchRumors with `advance_time`.
+	// example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
 	VirtualTime bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
 	// The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
 	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
@@ -2779,7 +2769,13 @@ func (x *MessageBatch) GetMessages() []*NodeMessage {
 
 // A heartbeat that WatchRumors sends while the stream is idle.
 type WatchProgress struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A description of a matching message that would arrive if virtual time advanced. Set only in an emulated network,
+	// and only if no fault blocks the message.
+	PendingMessage string `protobuf:"bytes,1,opt,name=pending_message,json=pendingMessage,proto3" json:"pending_message,omitempty"`
+	// The real time for which the heartbeats of this stream have reported a pending message without any change in virtual
+	// time. A growing value indicates that no client is advancing the clock.
+	StallDuration *durationpb.Duration `protobuf:"bytes,2,opt,name=stall_duration,json=stallDuration,proto3" json:"stall_duration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2812,6 +2808,20 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *WatchProgress) GetPendingMessage() string {
+	if x != nil {
+		return x.PendingMessage
+	}
+	return ""
+}
+
+func (x *WatchProgress) GetStallDuration() *durationpb.Duration {
+	if x != nil {
+		return x.StallDuration
+	}
+	return nil
 }
 
 // Request message for NodeService.AddPeer.
@@ -6552,13 +6562,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
 	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
-	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\xfd\x01\n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\xee\x01\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
-	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12!\n" +
-	"\fadvance_time\x18\x05 \x01(\bR\vadvanceTime\"\xe9\x01\n" +
+	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressIntervalJ\x04\b\x05\x10\x06R\fadvance_time\"\xe9\x01\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
@@ -6573,8 +6582,10 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\x12F\n" +
 	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"D\n" +
 	"\fMessageBatch\x124\n" +
-	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"\x0f\n" +
-	"\rWatchProgress\"*\n" +
+	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"z\n" +
+	"\rWatchProgress\x12'\n" +
+	"\x0fpending_message\x18\x01 \x01(\tR\x0ependingMessage\x12@\n" +
+	"\x0estall_duration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\rstallDuration\"*\n" +
 	"\x0eAddPeerRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"8\n" +
 	"\x0fAddPeerResponse\x12%\n" +
@@ -7058,112 +7069,113 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	33,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
 	11,  // 28: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	10,  // 29: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	40,  // 30: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	40,  // 31: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	97,  // 32: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,   // 33: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,   // 34: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	5,   // 35: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
-	6,   // 36: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	97,  // 37: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	93,  // 38: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
-	5,   // 39: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	94,  // 40: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	42,  // 41: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	98,  // 42: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	41,  // 43: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	47,  // 44: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	48,  // 45: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	41,  // 46: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	41,  // 47: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 48: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	97,  // 49: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	98,  // 50: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	95,  // 51: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	96,  // 52: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	57,  // 53: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	58,  // 54: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	59,  // 55: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	7,   // 56: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	66,  // 57: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	69,  // 58: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	69,  // 59: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	74,  // 60: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	75,  // 61: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	69,  // 62: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	76,  // 63: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 64: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 65: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	98,  // 66: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 67: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 68: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	31,  // 69: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	89,  // 70: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	8,   // 71: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	97,  // 72: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 73: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 74: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	58,  // 75: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 76: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 77: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	22,  // 78: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	24,  // 79: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	27,  // 80: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	29,  // 81: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	34,  // 82: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	36,  // 83: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	38,  // 84: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	43,  // 85: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	45,  // 86: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	49,  // 87: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	51,  // 88: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	53,  // 89: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
-	55,  // 90: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	60,  // 91: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	62,  // 92: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	64,  // 93: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	67,  // 94: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	70,  // 95: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	72,  // 96: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	77,  // 97: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	79,  // 98: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	81,  // 99: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	83,  // 100: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	85,  // 101: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	87,  // 102: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	90,  // 103: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 104: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	23,  // 105: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	25,  // 106: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	28,  // 107: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	30,  // 108: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	35,  // 109: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	37,  // 110: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	39,  // 111: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	44,  // 112: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	46,  // 113: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	50,  // 114: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	52,  // 115: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	54,  // 116: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
-	56,  // 117: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	61,  // 118: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	63,  // 119: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	65,  // 120: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	68,  // 121: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	71,  // 122: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	73,  // 123: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	78,  // 124: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	80,  // 125: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	82,  // 126: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	84,  // 127: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	86,  // 128: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	88,  // 129: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	91,  // 130: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	104, // [104:131] is the sub-list for method output_type
-	77,  // [77:104] is the sub-list for method input_type
-	77,  // [77:77] is the sub-list for extension type_name
-	77,  // [77:77] is the sub-list for extension extendee
-	0,   // [0:77] is the sub-list for field type_name
+	98,  // 30: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	40,  // 31: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	40,  // 32: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	97,  // 33: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 34: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 35: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	5,   // 36: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	6,   // 37: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	97,  // 38: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	93,  // 39: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	5,   // 40: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	94,  // 41: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	42,  // 42: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	98,  // 43: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	41,  // 44: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	47,  // 45: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	48,  // 46: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	41,  // 47: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	41,  // 48: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 49: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	97,  // 50: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	98,  // 51: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	95,  // 52: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	96,  // 53: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	57,  // 54: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	58,  // 55: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	59,  // 56: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	7,   // 57: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	66,  // 58: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	69,  // 59: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	69,  // 60: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	74,  // 61: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	75,  // 62: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	69,  // 63: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	76,  // 64: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 65: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 66: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	98,  // 67: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 68: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 69: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	31,  // 70: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	89,  // 71: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	8,   // 72: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	97,  // 73: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 74: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 75: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	58,  // 76: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 77: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 78: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	22,  // 79: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	24,  // 80: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	27,  // 81: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	29,  // 82: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	34,  // 83: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	36,  // 84: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	38,  // 85: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	43,  // 86: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	45,  // 87: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	49,  // 88: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	51,  // 89: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	53,  // 90: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	55,  // 91: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	60,  // 92: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	62,  // 93: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	64,  // 94: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	67,  // 95: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	70,  // 96: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	72,  // 97: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	77,  // 98: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	79,  // 99: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	81,  // 100: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	83,  // 101: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	85,  // 102: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	87,  // 103: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	90,  // 104: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 105: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	23,  // 106: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	25,  // 107: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	28,  // 108: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	30,  // 109: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	35,  // 110: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	37,  // 111: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	39,  // 112: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	44,  // 113: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	46,  // 114: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	50,  // 115: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	52,  // 116: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	54,  // 117: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	56,  // 118: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	61,  // 119: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	63,  // 120: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	65,  // 121: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	68,  // 122: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	71,  // 123: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	73,  // 124: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	78,  // 125: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	80,  // 126: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	82,  // 127: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	84,  // 128: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	86,  // 129: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	88,  // 130: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	91,  // 131: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	105, // [105:132] is the sub-list for method output_type
+	78,  // [78:105] is the sub-list for method input_type
+	78,  // [78:78] is the sub-list for extension type_name
+	78,  // [78:78] is the sub-list for extension extendee
+	0,   // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }

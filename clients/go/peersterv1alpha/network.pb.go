@@ -5651,7 +5651,8 @@ type PollEventLoopRequest struct {
 	Nodes []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// Required. The network time at which the call returns without an event. Events that are ready at exactly this time
 	// are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
-	// return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers.
+	// return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
+	// deadline is always in the past.
 	Deadline *durationpb.Duration `protobuf:"bytes,4,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	// Optional. The number of events that the client has received from this loop. If the previous response was lost, for
 	// example because the call was canceled, the server returns its event again.

@@ -2785,7 +2785,8 @@ class PollEventLoopRequest(google.protobuf.message.Message):
     def deadline(self) -> google.protobuf.duration_pb2.Duration:
         """Required. The network time at which the call returns without an event. Events that are ready at exactly this time
         are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
-        return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers.
+        return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
+        deadline is always in the past.
         """
 
     def __init__(

@@ -430,7 +430,7 @@ class NetworkServiceServicer(object):
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
         - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-        - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+        - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
         - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

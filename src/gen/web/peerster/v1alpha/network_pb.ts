@@ -2724,7 +2724,8 @@ export type PollEventLoopRequest = Message<"peerster.v1alpha.PollEventLoopReques
   /**
    * Required. The network time at which the call returns without an event. Events that are ready at exactly this time
    * are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
-   * return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers.
+   * return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
+   * deadline is always in the past.
    *
    * @generated from field: google.protobuf.Duration deadline = 4;
    */
@@ -5772,7 +5773,7 @@ export const NetworkService: GenService<{
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
    * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-   * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or another call is polling the loop.
+   * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.PollEventLoop
