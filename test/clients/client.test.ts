@@ -34,7 +34,7 @@ test('closing a client fails pending and later calls with CLIENT_CLOSED', async 
   // Use real sockets, because in virtual time the pending calls would time out immediately.
   await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   const node = Node.connect(address, { node: 'n1' });
-  const watch = await node.subscribe();
+  const watch = await node.watch();
   const waits = [watch.next(), node.events().next(), node.awaitRumors({ absent: 2 }, { timeout: 1e9 })].map((wait) =>
     expect(wait).rejects.toMatchObject(CLOSED),
   );
@@ -88,7 +88,7 @@ describe('Network and Node', () => {
   test('virtual time advances only while a watch is waiting for messages, so runs are deterministic', async () => {
     const run = async (): Promise<unknown> => {
       const network = await openNetwork({ topology: 'ring', nodes: 5, seed: 7n });
-      const inbox = await network.node('n3').subscribe();
+      const inbox = await network.node('n3').watch();
       const sent = await network.node('n1').send('hello');
       const { value: message } = await inbox.next();
       const arrival = await network.advance(0);
@@ -108,17 +108,17 @@ describe('Network and Node', () => {
 
   test("a watch measures its timeout on the network's clock, and does not advance that clock if advanceTime is false", async () => {
     const network = await openNetwork(LINE);
-    const inbox = await network.node('n2').subscribe({ timeout: 3_000 });
+    const inbox = await network.node('n2').watch({ timeout: 3_000 });
     await expect(inbox.next()).rejects.toMatchObject({
       reason: 'TIMED_OUT',
       message: expect.stringMatching(/^no message arrived within 3000 ms of virtual time\n.*for await/),
     });
     expect(await network.advance(0)).toBe(3_000);
-    const crashedInbox = await network.node('n2').subscribe({ timeout: 50 });
+    const crashedInbox = await network.node('n2').watch({ timeout: 50 });
     await network.kill(['n2']);
     await expect(crashedInbox.next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
     await network.restart(['n2'], { keepMemory: true });
-    const passiveInbox = await network.node('n2').subscribe({ advanceTime: false });
+    const passiveInbox = await network.node('n2').watch({ advanceTime: false });
     await network.node('n1').send('hello');
     const next = passiveInbox.next();
     await network.advance(1_000);

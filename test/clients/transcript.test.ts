@@ -73,7 +73,7 @@ async function steps3And4SendWatchResume(network: Network): Promise<void> {
   const isServed = network.address !== ''; // An embedded network has no connection to break.
   const proxy = new TcpProxy(network.address);
   const proxied = isServed ? Network.connect(await proxy.start(), network.name) : network;
-  const watch = await proxied.node('n5').subscribe();
+  const watch = await proxied.node('n5').watch();
   expect(await network.node('n1').send('hello')).toMatchObject({ origin: 'n1', id: 1 });
   expect(await network.node('n5').awaitRumors({ n1: 1 })).toEqual({ n1: 1 });
   expect(await next(watch)).toMatchObject({ origin: 'n1', id: 1, text: 'hello' });
@@ -100,7 +100,7 @@ async function steps7To9PrivateMessage(network: Network): Promise<void> {
     peers.map(({ address }) => ['n5', address]),
   );
   expect(peers).toHaveLength(1);
-  const watch = await network.node('n5').subscribe({ filter: { kind: MessageKind.MESSAGE_KIND_PRIVATE } });
+  const watch = await network.node('n5').watch({ filter: { kind: MessageKind.MESSAGE_KIND_PRIVATE } });
   expect(await network.node('n1').send('for you alone', { to: 'n5' })).toMatchObject({ id: 0 });
   await network.advance(100);
   expect(await next(watch)).toMatchObject({ origin: 'n1', text: 'for you alone' });
@@ -171,7 +171,7 @@ async function step17Heal(network: Network, faultId: string): Promise<void> {
 }
 
 async function steps18To20CrashAndRestart(network: Network): Promise<void> {
-  const watch = await network.node('n4').subscribe({ from: 'beginning' });
+  const watch = await network.node('n4').watch({ from: 'beginning' });
   const received = [];
   while (received.length < 5) received.push((await next(watch)).text);
   expect(received.toSorted()).toEqual(['hello', 'hello back', 'left', 'right', 'while cut']);

@@ -103,7 +103,7 @@ inThoroughMode(() =>
         async 'never closed'() { const node = await startNode(); await node.send('hello'); return node; },
         async 'closed after an error, with an open watch'() {
           const node = await startNode();
-          await node.subscribe();
+          await node.watch();
           await node.send('').catch(() => {});
           await node.close();
           return node;

@@ -264,25 +264,17 @@ export class Node implements AsyncDisposable {
    * ```ts
    * for await (const { origin, text } of node.watch({ from: 'beginning' })) console.log(origin, text);
    * ```
+   * @example
+   * ```ts
+   * const inbox = await bob.watch();
+   * await alice.send('hello');
+   * const { value: message } = await inbox.next();
+   * ```
    */
   watch(options: WatchOptions = {}): StartingWatch<NodeMessage> {
     return toStartingWatch(watchMessages(this.connection, options), (each) =>
       withInspect(each, () => this.formatWatch()),
     );
-  }
-
-  /**
-   * Starts a watch and waits until it is established, so that no later message is missed. See {@link Node.watch}.
-   *
-   * @example
-   * ```ts
-   * const inbox = await bob.subscribe();
-   * await alice.send('hello');
-   * const { value: message } = await inbox.next();
-   * ```
-   */
-  async subscribe(options: WatchOptions = {}): Promise<AsyncIterableIterator<NodeMessage>> {
-    return await this.watch(options);
   }
 
   /**

@@ -28,7 +28,7 @@ import {
   STALL_TIMEOUT_MS,
 } from './timeouts.js';
 
-/** Options for `Node.watch`, `Node.subscribe` and `Network.watch`. */
+/** Options for `Node.watch` and `Network.watch`. */
 export interface WatchOptions {
   /** Whether to start with the next new message or with the oldest message in the log. Default: `now`. */
   readonly from?: 'now' | 'beginning' | undefined;

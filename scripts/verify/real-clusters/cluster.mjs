@@ -116,7 +116,7 @@ export class PeersterMember extends Member {
 
   /** Starts to record messages. */
   async subscribe() {
-    const inbox = await this.client.subscribe();
+    const inbox = await this.client.watch();
     const read = async () => {
       for await (const { text } of inbox) this.messages.push(text);
     };

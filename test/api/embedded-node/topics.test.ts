@@ -34,7 +34,7 @@ test('binary messages are replicated, filtered by topic and restored after a res
   const bob = await startNode('Bob', options);
   const ann = await startNode('Ann', { ...options, directories: { data }, peers: [bob] });
   const client = connect(ann);
-  const inbox = await connect(bob).subscribe({ filter: { topic: 'rare' } });
+  const inbox = await connect(bob).watch({ filter: { topic: 'rare' } });
   await client.sendBatch([NUL, LARGEST], { topic: 'busy', minReplicas: 2 });
   await client.send('plain');
   const sent = await client.send(LARGEST, { topic: 'rare', requestId: 'r', minReplicas: 2 });
@@ -125,7 +125,7 @@ test('outside a cluster, topics and binary payloads are refused with an error th
     () => client.send(NUL),
     () => client.send('a', { topic: 't' }),
     () => client.sendBatch(['a'], { topic: 't' }),
-    () => client.subscribe({ filter: { topic: 't' } }),
+    async () => await client.watch({ filter: { topic: 't' } }),
     () => list(client, 't'),
     () => ann.send(NUL),
   ];

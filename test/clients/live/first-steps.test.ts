@@ -35,7 +35,7 @@ describe('Network', () => {
     await n1.removePeer(n3);
     expect(await peersOfN1()).not.toContain(n3.gossipAddress);
 
-    const inbox = await n4.subscribe();
+    const inbox = await n4.watch();
     const sent = await n1.send('hello');
     expect((await inbox.next()).value).toMatchObject({ text: 'hello', kind: MessageKind.MESSAGE_KIND_RUMOR });
     await inbox.return?.();

@@ -165,7 +165,7 @@ test('a watch over TLS resumes after lost connections and fails on an untrusted 
   cleanups.push(() => proxy.close());
   await using watched = Node.connect(await proxy.start(), { tls: directory });
   await using node = Node.connect(address, { tls: directory });
-  const watch = await watched.subscribe();
+  const watch = await watched.watch();
   for (let number = 0; number < 10; number++) {
     await node.send(String(number));
     expect((await watch.next()).value).toMatchObject({ text: String(number) });

@@ -192,7 +192,7 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
     };
     await publish('a');
     await publish('b');
-    const [n2, all] = [await network.node('n2').subscribe(), await network.node('*').subscribe()];
+    const [n2, all] = [await network.node('n2').watch(), await network.node('*').watch()];
     onTestFinished(() => void [n2, all].map((watch) => watch.return?.()));
     await loseMemory(['n1', 'n2', 'n3']);
     await publish('a');

@@ -37,7 +37,7 @@ test('an abort signal cancels a call to an embedded network, and breaking out of
   await expect(network.node('n1').send('too late', { signal: ending.signal })).rejects.toMatchObject({
     name: 'AbortError',
   });
-  const watch = await network.node('n2').subscribe();
+  const watch = await network.node('n2').watch();
   await network.node('n1').send('hello');
   await network.awaitConverged();
   for await (const { text } of watch) {

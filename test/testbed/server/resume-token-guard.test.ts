@@ -27,7 +27,7 @@ describe.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGI
       const { address, networks, node } = await startTestServer();
       const network = await Network.create(address, request as NetworkOptions);
       onTestFinished(() => network.close());
-      const watch = await network.node(name).subscribe({ from: 'beginning', filter: { origin: 'n1' } });
+      const watch = await network.node(name).watch({ from: 'beginning', filter: { origin: 'n1' } });
       for (const text of ['same', 'old']) await node('n1').sendMessage({ text });
       for (let count = name === '*' ? 4 : 2; count > 0; count--) await watch.next();
       await networks.deleteNetwork({ network: 'board' });
