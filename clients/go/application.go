@@ -58,7 +58,7 @@ func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.No
 func (a *Application) OnMemberChange(handler func(ctx context.Context, update *pb.WatchMembersResponse) error) error {
 	if !a.hasMembership {
 		message := fmt.Sprintf("node %s runs without membership: create the network with SelfOrganizing, or start the node with -join or -membership", a.Name())
-		return &Error{Code: codes.FailedPrecondition, Reason: "INVALID_STATE", Message: message}
+		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
 	}
 	a.onMemberChange = append(a.onMemberChange, handler)
 	return nil
@@ -107,7 +107,7 @@ func StartApplication[T any](ctx context.Context, loop *EventLoop, start func(ct
 	}
 	if i := slices.IndexFunc(selected, func(name string) bool { return loop.slots[name] != nil }); i >= 0 {
 		message := fmt.Sprintf("node %s already has an application: name the other nodes, or combine the applications in one start function", selected[i])
-		return nil, &Error{Code: codes.FailedPrecondition, Reason: "INVALID_STATE", Message: message}
+		return nil, &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
 	}
 	for _, name := range selected {
 		loop.slots[name] = &slot{start: func(ctx context.Context, app *Application) (any, error) { return start(ctx, app) }}

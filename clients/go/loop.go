@@ -85,7 +85,7 @@ func NewEventLoop[T *Network | *Node](ctx context.Context, target T) (*EventLoop
 	case *Node:
 		if target.network != nil {
 			message := fmt.Sprintf("%v is part of a network: pass the network to NewEventLoop and the node's name to StartApplication", target)
-			return nil, &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST", Message: message}
+			return nil, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: message}
 		}
 		loop.source, loop.seed = &nodeSource{client: target, created: time.Now()}, rand.Uint64()
 	}
@@ -145,7 +145,7 @@ func (l *EventLoop) RunUntil(ctx context.Context, timeout time.Duration, conditi
 			message += ": " + explanation.Description
 		}
 	}
-	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: message}
+	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: message}
 }
 
 // run dispatches events until the duration has passed or the condition, which may be nil, is met.
@@ -207,7 +207,7 @@ func (l *EventLoop) check(ctx context.Context, condition func(context.Context) (
 func (l *EventLoop) enter(operation string) (err error) {
 	if l.isRunning {
 		message := fmt.Sprintf("cannot call %s while the event loop is running: return from the handler first, or continue in a timer", operation)
-		return &Error{Code: codes.FailedPrecondition, Reason: "INVALID_STATE", Message: message}
+		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
 	}
 	err, l.clockErr = l.clockErr, nil
 	l.isRunning = err == nil
@@ -219,7 +219,7 @@ func (l *EventLoop) leave() { l.isRunning = false }
 // poll returns the next event, or nil if the deadline was reached.
 func (l *EventLoop) poll(ctx context.Context, deadline time.Duration) (*npb.ApplicationEvent, error) {
 	if l.isClosed {
-		return nil, &Error{Code: codes.FailedPrecondition, Reason: "INVALID_STATE", Message: "the event loop is closed"}
+		return nil, &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: "the event loop is closed"}
 	}
 	event, now, err := l.source.poll(ctx, l.names, deadline)
 	if err != nil {
@@ -328,7 +328,7 @@ func (l *EventLoop) call(ctx context.Context, app *Application, kind string, han
 		}
 	}
 	message := fmt.Sprintf("%s failed at %v%s: %v", kind, now, l.describeSeed(), cause)
-	return &Error{Code: codes.Aborted, Reason: "HANDLER_FAILED", Message: message, cause: cause}
+	return &Error{Code: codes.Aborted, Reason: ReasonHandlerFailed, Message: message, cause: cause}
 }
 
 // catchPanic converts a panic to an error with the stack trace. An uncaught panic would end a test before it is marked as

@@ -77,7 +77,7 @@ func matchNames(names, patterns []string) ([]string, error) {
 	for _, pattern := range patterns {
 		matches := matchPattern(names, pattern)
 		if len(matches) == 0 {
-			return nil, &Error{Code: codes.NotFound, Reason: "UNKNOWN_NODE", Message: fmt.Sprintf("%q matches no node", pattern)}
+			return nil, &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: fmt.Sprintf("%q matches no node", pattern)}
 		}
 		for _, name := range matches {
 			isSelected[name] = true
@@ -200,7 +200,7 @@ func (s *nodeSource) connect(ctx context.Context) (started *npb.ApplicationEvent
 	if started.HasMembership = err == nil; started.HasMembership {
 		session.events <- memberEvents(first)[0]
 		readStream(session, members.Recv, memberEvents)
-	} else if ReasonOf(wrap(err)) != "INVALID_STATE" {
+	} else if ReasonOf(wrap(err)) != ReasonInvalidState {
 		return nil, err
 	}
 	messages, err := s.client.RPC.WatchRumors(session.ctx, &pb.WatchRumorsRequest{FromBeginning: true})

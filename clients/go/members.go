@@ -104,7 +104,7 @@ func (n *Node) WatchMembers(ctx context.Context, options ...WatchOption) (*Membe
 	if proto.Size(configured.request) > 0 {
 		watch.Close()
 		message := "WatchMembers accepts only the options WithTimeout, WithAdvancingTime and WithoutAdvancingTime"
-		return nil, &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST", Message: message}
+		return nil, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: message}
 	}
 	if err := watch.subscribe(); err != nil {
 		watch.Close()

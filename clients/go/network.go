@@ -171,7 +171,7 @@ func (n *Network) findNode(ctx context.Context, name string) (*npb.NetworkNode, 
 		}
 	}
 	message := fmt.Sprintf("node %q not found in %v", name, n)
-	return nil, &Error{Code: codes.NotFound, Reason: "UNKNOWN_NODE", Message: message}
+	return nil, &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: message}
 }
 
 // Watch is like [Node.Watch], but merges the messages of all nodes into one stream. A message appears once for each

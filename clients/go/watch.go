@@ -223,7 +223,7 @@ func (w *Watch) checkStall(progress *pb.WatchProgress) error {
 	}
 	message := fmt.Sprintf("virtual time has not advanced for %v although %s. %s. To keep waiting for other calls to advance it, use WithoutAdvancingTime",
 		w.stallTimeout, progress.PendingMessage, foregroundHint)
-	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: message}
+	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: message}
 }
 
 // recvWithTimeout calls recv and enforces the watch's timeout even if the server hangs. A foreground wait on an emulated
@@ -278,7 +278,7 @@ func (w *Watch) awaitMessage() error {
 	}
 	request := &pb.ListMessagesRequest{PageToken: w.request.ResumeToken, PageSize: 1, Filter: w.request.Filter, WaitTimeout: durationpb.New(limit)}
 	page, err := w.node.RPC.ListMessages(w.streamCtx, request)
-	if ReasonOf(wrap(err)) == "RESUME_TOKEN_EXPIRED" {
+	if ReasonOf(wrap(err)) == ReasonResumeTokenExpired {
 		return nil // The node restarted with a new log, which the stream reports.
 	}
 	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
@@ -303,7 +303,7 @@ func (s *subscription) waitTimedOut(limit time.Duration, explanation string) *Er
 }
 
 func (s *subscription) timedOut(limit time.Duration) *Error {
-	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: fmt.Sprintf("no %s received within %v", s.item, limit)}
+	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: fmt.Sprintf("no %s received within %v", s.item, limit)}
 }
 
 // replaceStream cancels the current stream, if any, and calls open, which must receive the first response of a new
