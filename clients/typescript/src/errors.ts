@@ -139,6 +139,11 @@ export function invalidStateError(message: string): PeersterError {
   return new PeersterError(Status.FAILED_PRECONDITION, 'INVALID_STATE', message);
 }
 
+/** Returns the error for an argument that the client rejects without calling the server. */
+export function invalidRequestError(message: string): PeersterError {
+  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
+}
+
 /** Returns `error` as a PeersterError if it is transient, otherwise undefined. Also accepts unconverted gRPC errors. */
 export function asTransientError(error: unknown): PeersterError | undefined {
   const converted = error instanceof ClientError ? new PeersterError(error.code, '', error.details) : error;

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Status } from 'nice-grpc-common';
 import type { Member, NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { type ApplicationEvent, ApplicationLifecycle } from '../../../src/gen/peerster/v1alpha/network.js';
-import { invalidStateError, PeersterError } from './errors.js';
+import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { type EventSource, NetworkSource, NodeSource, PAST } from './event-sources.js';
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
@@ -114,7 +114,9 @@ export class EventLoop implements AsyncDisposable {
   /** @throws {PeersterError} `INVALID_REQUEST` if the target is a node of a network. */
   constructor(target: Network | Node) {
     if (!(target instanceof Network) && target.isInNetwork)
-      throw invalidRequest(`${target.name} belongs to a network; pass the network to EventLoop, and the node to start`);
+      throw invalidRequestError(
+        `${target.name} belongs to a network; pass the network to EventLoop, and the node to start`,
+      );
     this.source = target instanceof Network ? new NetworkSource(target) : new NodeSource(target);
   }
 
@@ -213,7 +215,7 @@ export class EventLoop implements AsyncDisposable {
 
   /** Dispatches events and timers. Returns whether the condition became true within `ms` milliseconds. */
   private async run(ms: number, condition: Handler | undefined, signal: AbortSignal): Promise<boolean> {
-    if (!(ms >= 0)) throw invalidRequest(`invalid duration ${ms}: must be at least 0 ms`);
+    if (!(ms >= 0)) throw invalidRequestError(`invalid duration ${ms}: must be at least 0 ms`);
     const { source } = this;
     const end = source.now() + ms;
     for (let hasEnded = false; ; ) {
@@ -303,8 +305,8 @@ export class EventLoop implements AsyncDisposable {
   }
 
   private schedule(ms: number, isPeriodic: boolean, handler: Handler, run?: Run): Timer {
-    if (isPeriodic && !(ms > 0)) throw invalidRequest(`invalid interval ${ms}: must be more than 0 ms`);
-    if (!(ms >= 0)) throw invalidRequest(`invalid delay ${ms}: must be at least 0 ms`);
+    if (isPeriodic && !(ms > 0)) throw invalidRequestError(`invalid interval ${ms}: must be more than 0 ms`);
+    if (!(ms >= 0)) throw invalidRequestError(`invalid delay ${ms}: must be at least 0 ms`);
     const isRelative = !this.isActive;
     const due = isRelative ? ms : this.source.now() + ms;
     const timer = { handler, run, interval: isPeriodic ? ms : undefined, due, isRelative };
@@ -363,8 +365,4 @@ export class EventLoop implements AsyncDisposable {
 function createRandom(key: string): () => number {
   let count = 0;
   return () => createHash('sha256').update(`${key}/${count++}`).digest().readUIntBE(0, 6) / 2 ** 48;
-}
-
-function invalidRequest(message: string): PeersterError {
-  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
 }

@@ -12,7 +12,7 @@ import { fromDuration, toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import type { Network } from './network.js';
 import type { Node } from './node.js';
-import { MIN_BACKOFF_MS } from './timeouts.js';
+import { MAX_TIMER_MS, MIN_BACKOFF_MS } from './timeouts.js';
 
 /** A deadline that has always passed, so that a poll returns only lifecycle events. */
 export const PAST = -1_000;
@@ -111,8 +111,6 @@ function resolveSelector(selector: string, names: readonly string[]): readonly s
 
 /** Number of queued events at which the readers of a standalone node stop reading. */
 const MAX_QUEUED_EVENTS = 1_000;
-/** Longest delay that `setTimeout` supports. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 type Payload = NonNullable<ApplicationEvent['payload']>;
 

@@ -1,13 +1,12 @@
 // Options for creating a network, and their conversion to a CreateNetwork request.
 
-import { Status } from 'nice-grpc-common';
 import {
   type CreateNetworkRequest,
   type DeepPartial,
   NetworkEngine,
   type NewNode,
 } from '../../../src/gen/peerster/v1alpha/network.js';
-import { PeersterError } from './errors.js';
+import { invalidRequestError } from './errors.js';
 
 /** Name of an engine. `emulated` runs in virtual time; the other engines use real sockets. */
 export type EngineName = 'emulated' | 'local' | 'processes' | 'attached';
@@ -70,9 +69,10 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
   if (seed !== undefined) request.seed = BigInt(seed);
   if (topology === undefined && typeof nodes !== 'number') return request;
   if (request.shape !== undefined)
-    throw invalidRequest('the shape option cannot be combined with the topology option or a node count');
+    throw invalidRequestError('the shape option cannot be combined with the topology option or a node count');
   const count = typeof nodes === 'number' ? nodes : request.names?.length;
-  if (count === undefined) throw invalidRequest(`topology "${topology}" requires a number of nodes, such as nodes: 5`);
+  if (count === undefined)
+    throw invalidRequestError(`topology "${topology}" requires a number of nodes, such as nodes: 5`);
   const name = topology ?? (request.join?.length ? '' : 'ring');
   return { ...request, shape: { $case: 'topology', value: { name, nodes: count } } };
 }
@@ -80,9 +80,5 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
 function toEngine(engine: EngineName | NetworkEngine): NetworkEngine {
   if (typeof engine !== 'string') return engine;
   if (Object.hasOwn(ENGINES, engine)) return ENGINES[engine];
-  throw invalidRequest(`invalid engine "${engine}": must be one of ${Object.keys(ENGINES).join(', ')}`);
-}
-
-function invalidRequest(message: string): PeersterError {
-  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
+  throw invalidRequestError(`invalid engine "${engine}": must be one of ${Object.keys(ENGINES).join(', ')}`);
 }

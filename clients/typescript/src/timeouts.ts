@@ -19,3 +19,6 @@ export const RESUBSCRIBE_TIMEOUT_MS = 10_000;
 
 /** Time after which a background reader fails if its next message needs a virtual clock that is not advancing. */
 export const STALL_TIMEOUT_MS = 20_000;
+
+/** Longest delay that `setTimeout` supports. */
+export const MAX_TIMER_MS = 2 ** 31 - 1;

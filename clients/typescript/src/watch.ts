@@ -22,6 +22,7 @@ import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
 import {
   MAX_BACKOFF_MS,
+  MAX_TIMER_MS,
   MIN_BACKOFF_MS,
   RESPONSE_TIMEOUT_MS,
   RESUBSCRIBE_TIMEOUT_MS,
@@ -75,8 +76,6 @@ export interface InternalWatchOptions extends WatchOptions {
 const HEARTBEATS_PER_STALL_TIMEOUT = 4;
 const FOREGROUND_HINT =
   'A loop over a watch does not advance virtual time. To advance it, call watch.next() or set advanceTime: true';
-/** Longest delay that `setTimeout` supports. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 /** Virtual time for which an emulated network runs during a foreground wait without a timeout. */
 export const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
 
