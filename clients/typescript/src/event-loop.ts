@@ -69,6 +69,8 @@ interface Run {
   readonly messageHandlers: Handler<[NodeMessage]>[];
   readonly memberHandlers: Handler<[MemberUpdate]>[];
   state: 'running' | 'paused' | 'stopped';
+  /** Whether the function that creates the application has returned. */
+  hasStarted: boolean;
   pauseCount: number;
 }
 
@@ -132,6 +134,8 @@ export class EventLoop implements AsyncDisposable {
     const instances = new Map<string, Awaited<T>>();
     const add = async (signal: AbortSignal): Promise<void> => {
       const selected = await this.source.select(nodes.length === 0 ? ['*'] : nodes.flat().map(nameOf));
+      if (selected.length === 0)
+        throw invalidRequestError('no nodes are selected; pass at least one node, or omit the argument for all nodes');
       const taken = selected.find(({ name }) => this.slots.has(name));
       if (taken !== undefined) throw invalidStateError(`${taken.name} already has an application; select other nodes`);
       for (const node of selected)
@@ -280,7 +284,14 @@ export class EventLoop implements AsyncDisposable {
   private async startRun(slot: Slot, hasMembership: boolean, signal: AbortSignal): Promise<void> {
     const { node } = slot;
     const { name } = node;
-    const run: Run = { name, messageHandlers: [], memberHandlers: [], state: 'running', pauseCount: 0 };
+    const run: Run = {
+      name,
+      messageHandlers: [],
+      memberHandlers: [],
+      state: 'running',
+      hasStarted: false,
+      pauseCount: 0,
+    };
     slot.run = run;
     const app: Application = {
       node,
@@ -298,10 +309,15 @@ export class EventLoop implements AsyncDisposable {
     };
     const create = async (): Promise<void> => {
       const instance = await slot.create(app);
+      run.hasStarted = true;
       if (slot.run === run) slot.instances.set(name, instance);
     };
-    // A start that a pause has interrupted cannot be skipped, because the node would have no instance.
-    await this.invoke(run, create, signal, false);
+    try {
+      await this.invoke(run, create, signal);
+    } catch (error) {
+      run.state = 'stopped'; // Discard the handlers and timers that the failed start has added.
+      throw error;
+    }
   }
 
   private schedule(ms: number, isPeriodic: boolean, handler: Handler, run?: Run): Timer {
@@ -337,21 +353,26 @@ export class EventLoop implements AsyncDisposable {
   }
 
   /** Calls a handler. Throws HANDLER_FAILED, unless the handler failed because its own node stopped or was paused. */
-  private async invoke(run: Run | undefined, handler: Handler, signal: AbortSignal, canPause = true): Promise<void> {
+  private async invoke(run: Run | undefined, handler: Handler, signal: AbortSignal): Promise<void> {
     const [time, pauseCount] = [this.source.now(), run?.pauseCount];
     try {
       await handler();
     } catch (cause) {
+      const owner = run === undefined ? 'a timer of the loop' : `the application on ${run.name}`;
+      const message = `${owner} failed at ${Number(time.toFixed(3))} ms${this.describeSeed()}: ${String(cause)}`;
       if (run !== undefined && cause instanceof PeersterError && cause.reason !== 'HANDLER_FAILED') {
         const attempts = cause.isTransient && !this.source.isVirtual ? STOP_NOTICE.attempts : 1;
         for (let attempt = 0; attempt < attempts; attempt++) {
           if (attempt > 0) await sleep(STOP_NOTICE.intervalMs);
           await this.applyStateChanges(signal);
-          if (run.state === 'stopped' || (canPause && cause.isTransient && run.pauseCount !== pauseCount)) return;
+          if (run.state === 'stopped') return;
+          // A start that a pause has interrupted cannot be skipped, because the node would have no instance.
+          if (run.hasStarted && cause.isTransient && run.pauseCount !== pauseCount) {
+            console.warn(`peerster: ${message}; the node was paused, so the rest of the handler was skipped`);
+            return;
+          }
         }
       }
-      const owner = run === undefined ? 'a timer of the loop' : `the application on ${run.name}`;
-      const message = `${owner} failed at ${Number(time.toFixed(3))} ms${this.describeSeed()}: ${String(cause)}`;
       throw Object.assign(new PeersterError(Status.ABORTED, 'HANDLER_FAILED', message), { cause });
     }
   }

@@ -26,7 +26,7 @@ export interface EventSource {
   now(): number;
   /** Fetches the time and the seed. */
   refresh(): Promise<void>;
-  /** Returns the nodes that names, ranges and patterns select. */
+  /** Returns the nodes that names, ranges and patterns select, in the order of the network. */
   select(selectors: readonly string[]): Promise<readonly Node[]>;
   /** Starts reporting the events of the nodes. */
   add(nodes: readonly Node[]): Promise<void>;
@@ -63,7 +63,7 @@ export class NetworkSource implements EventSource {
     await this.network.refresh();
     const names = this.network.nodes.map(({ name }) => name);
     const selected = new Set(selectors.flatMap((selector) => resolveSelector(selector, names)));
-    return [...selected].map((name) => this.network.node(name));
+    return names.filter((name) => selected.has(name)).map((name) => this.network.node(name));
   }
 
   async add(nodes: readonly Node[]): Promise<void> {

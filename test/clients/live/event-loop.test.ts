@@ -1,7 +1,7 @@
 // Tests the TypeScript client's event loop against the built program.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   type Application,
   EventLoop,
@@ -113,6 +113,34 @@ describe('EventLoop', () => {
     expect(times).toEqual([100, 450, 500, 600]);
   });
 
+  test('warns if a pause of its node interrupts a handler', async () => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const { network, loop } = await open();
+    const pauseAndSend = (app: Application) => network.pause('n1').then(() => app.node.send('late'));
+    const instances = await loop.start((app) => app.callLater(10, () => pauseAndSend(app)), 'n1');
+    await loop.runFor(100);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/on n1 failed at 10 ms.*the node was paused/));
+    expect(instances.size).toBe(1);
+  });
+
+  test('runs no timer of an application that failed to start', async () => {
+    const { loop } = await open();
+    const handler = vi.fn<() => void>();
+    const create = (app: Application): never => {
+      app.callLater(10, handler);
+      throw new Error('broken');
+    };
+    await expect(loop.start(create, 'n1')).rejects.toMatchObject({ reason: 'HANDLER_FAILED' });
+    await loop.runFor(100);
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  test('starts applications in the order of the network', async () => {
+    const { loop } = await open();
+    expect([...(await loop.start(() => {}, 'n2', 'n1')).keys()]).toEqual(['n1', 'n2']);
+  });
+
   test('counts a delay from the current time after the test has advanced the network', async () => {
     const { network, loop } = await open();
     await loop.runFor(10);
@@ -148,6 +176,7 @@ describe('EventLoop', () => {
     const { network, loop } = await open();
     expect(() => new EventLoop(network.node('n1'))).toThrow(/pass the network/);
     expect(() => loop.callEvery(0, () => {})).toThrow(/more than 0 ms/);
+    await expect(loop.start(() => {}, [])).rejects.toThrow(/no nodes are selected/);
     await expect(loop.start(() => {}, 'n9')).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });
     await expect(loop.start((app) => app.onMemberChange(() => {}), 'n1')).rejects.toThrow(/without membership/);
     await expect(loop.start(() => {})).rejects.toThrow(/n1 already has an application/);
