@@ -93,7 +93,7 @@ func NewEventLoop[T *Network | *Node](ctx context.Context, target T) (*EventLoop
 }
 
 // Close stops all applications and frees the loop's goroutines and its state on the server. The nodes keep running. If
-// a handler calls Close, the run fails with reason INVALID_STATE. It is safe to call Close more than once.
+// a handler calls Close, the run fails with reason CLIENT_CLOSED. It is safe to call Close more than once.
 func (l *EventLoop) Close() {
 	if !l.isClosed {
 		l.isClosed = true
@@ -219,7 +219,7 @@ func (l *EventLoop) leave() { l.isRunning = false }
 // poll returns the next event, or nil if the deadline was reached.
 func (l *EventLoop) poll(ctx context.Context, deadline time.Duration) (*npb.ApplicationEvent, error) {
 	if l.isClosed {
-		return nil, &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: "the event loop is closed"}
+		return nil, &Error{Code: codes.Canceled, Reason: ReasonClientClosed, Message: "the event loop is closed"}
 	}
 	event, now, err := l.source.poll(ctx, l.names, deadline)
 	if err != nil {

@@ -300,5 +300,5 @@ func TestEventLoopRejectsMisuse(t *testing.T) {
 	check(t, loop.RunFor(ctx, time.Second))
 	expectEqual(t, must(network.Node("n1").VersionVector(ctx))(t)["n1"], 0) // The timer of the failed start has not run.
 	loop.Close()
-	expectFailure(t, loop.RunFor(ctx, time.Second), "the event loop is closed")
+	expectFailure(t, loop.RunFor(ctx, time.Second), peerster.ReasonClientClosed, "the event loop is closed")
 }

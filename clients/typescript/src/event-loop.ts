@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Status } from 'nice-grpc-common';
 import type { Member, NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { type ApplicationEvent, ApplicationLifecycle } from '../../../src/gen/peerster/v1alpha/network.js';
-import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
+import { CLIENT_CLOSED, invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { type EventSource, NetworkSource, NodeSource, PAST } from './event-sources.js';
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
@@ -187,9 +187,11 @@ export class EventLoop implements AsyncDisposable {
     throw new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
   }
 
-  /** Ends all applications and timers. A run in progress fails with `INVALID_STATE`. The nodes keep running. */
+  /** Ends all applications and timers. A run in progress fails with `CLIENT_CLOSED`. The nodes keep running. */
   async close(): Promise<void> {
-    this.closeController.abort(invalidStateError('the event loop is closed; create a new EventLoop'));
+    this.closeController.abort(
+      new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'the event loop is closed; create a new EventLoop'),
+    );
     await this.source.close();
   }
 

@@ -183,6 +183,6 @@ describe('EventLoop', () => {
     loop.callLater(0, () => loop.runFor(1));
     await expect(loop.runFor(1)).rejects.toThrow(/already running/);
     await loop.close();
-    await expect(loop.runFor(1)).rejects.toThrow(/is closed/);
+    await expect(loop.runFor(1)).rejects.toMatchObject({ reason: 'CLIENT_CLOSED' });
   });
 });
