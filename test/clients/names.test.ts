@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { EngineName, ErrorReason, PeersterError, StrategyNameOrPath } from '../../clients/typescript/src/index.js';
+import { Network } from '../../clients/typescript/src/network.js';
 import type { PeersterFixtures } from '../../clients/typescript/src/testing/vitest.js';
 import { GRPC_STATUS_CODES } from '../../src/api/status-codes.js';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
@@ -67,6 +68,9 @@ async function _misspell({ startNetwork, startNode }: PeersterFixtures, error: P
   await startNode({ peer: [] });
   // @ts-expect-error: misspelled strategy
   await startNode({ strategy: 'trees' });
+  await Network.create('', { strategy: 'tree' });
+  // @ts-expect-error: misspelled strategy
+  await Network.create('', { strategy: 'trees' });
   // @ts-expect-error: misspelled reason
   return error.reason === 'TIMEOUT';
 }

@@ -41,7 +41,7 @@ def test_the_page_shows_the_files_of_the_example() -> None:
         assert (EXAMPLE / name).read_text(encoding="utf-8") == shown
 
 
-def test_a_partition_reveals_the_bug_and_the_printed_command_replays_it(project: pytest.Pytester) -> None:
+def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: pytest.Pytester) -> None:
     def trace(result: pytest.RunResult) -> list[str]:
         return [line for line in result.outlines if re.fullmatch(r"[\d.]+ s: n\d publishes \d+", line)]
 
@@ -57,7 +57,11 @@ def test_a_partition_reveals_the_bug_and_the_printed_command_replays_it(project:
     replay.stdout.fnmatch_lines(["*TIMED_OUT: the condition was still false after 30 s of virtual time (seed *)"])
     assert trace(replay) == trace(first)
 
+    project.makepyfile(counter=FIXED)
+    project.runpytest_inprocess(*shlex.split(command)[1:], "test_counter.py::test_restart").assert_outcomes(passed=2)
 
+
+@pytest.mark.thorough
 def test_the_fixed_counter_passes_every_test(project: pytest.Pytester) -> None:
     project.makepyfile(counter=FIXED)
     project.runpytest_inprocess().assert_outcomes(passed=12)

@@ -76,6 +76,7 @@ def test_the_same_application_runs_on_real_sockets(create_network: StartNetwork)
     assert sum(line.endswith("start") for line in run_chatter(create_network, 7, "local")) == 4
 
 
+@pytest.mark.thorough
 def test_a_token_that_handlers_pass_on_arrives_at_a_reproducible_time(create_network: StartNetwork) -> None:
     def relay(app: Application) -> list[int]:
         values: list[int] = []
@@ -167,6 +168,19 @@ def test_a_handler_that_a_pause_interrupts_causes_a_warning(create_network: Star
         with pytest.warns(UserWarning, match="a timer of n1 failed .* the node was paused"):
             loop.run_for(2)
         assert list(apps) == ["n1"]
+
+
+def test_a_periodic_timer_that_outlasts_its_interval_does_not_block_messages(create_network: StartNetwork) -> None:
+    texts: list[str] = []
+
+    def slow(app: Application) -> None:
+        app.on_message(lambda message: texts.append(message.text))
+        app.call_every(1, lambda: (app.node.send("tick"), network.advance(2.5)))
+
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        loop.start(slow, "n1")
+        loop.run_until(lambda: texts, timeout=10)
+        assert loop.time() == 3.5
 
 
 def test_timers_start_from_the_current_time_and_fire_in_order(create_network: StartNetwork) -> None:

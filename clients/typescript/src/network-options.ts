@@ -32,7 +32,7 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
  * const options: NetworkOptions = { topology: 'ring', nodes: 5, engine: 'local', seed: 7 };
  * ```
  */
-export interface NetworkOptions
+export interface NetworkOptions<Strategy extends string = StrategyNameOrPath>
   extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed' | 'strategy'> {
   /**
    * Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a
@@ -50,7 +50,7 @@ export interface NetworkOptions
    * Dissemination strategy. A custom strategy requires a server that was started with `--allow-strategies`. Default:
    * the network file's strategy, `mongering` if there are external nodes, and `tree` otherwise.
    */
-  readonly strategy?: StrategyNameOrPath | undefined;
+  readonly strategy?: Strategy | undefined;
   /** Seed for all randomness, at most 2^53 - 1. The same seed reproduces an emulated run. Default: a random seed. */
   readonly seed?: number | bigint | undefined;
 }
@@ -60,7 +60,7 @@ export interface NetworkOptions
  *
  * @throws {PeersterError} `INVALID_REQUEST` if the options contradict each other or the engine is unknown.
  */
-export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetworkRequest> {
+export function toCreateRequest(options: NetworkOptions<string>): DeepPartial<CreateNetworkRequest> {
   const { topology, nodes = [], engine, seed, strategy, ...rest } = options;
   const request: DeepPartial<CreateNetworkRequest> = { ...rest };
   if (typeof nodes !== 'number') request.nodes = [...nodes];

@@ -23,7 +23,7 @@ import { partition } from './faults.js';
 import { formatObject, INSPECT } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, restartNodes } from './lifecycle.js';
-import { type NetworkOptions, toCreateRequest } from './network-options.js';
+import { type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
 import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 import { RunResult } from './run-result.js';
@@ -96,12 +96,13 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * Creates a network on a server (`peerster network serve`) and starts its nodes.
    *
    * @param server - `host:port` of the server, or a connection, which is closed if the call fails.
-   * @param network - The network to create, for example `{ topology: 'ring', nodes: 5 }`.
+   * @param network - The network to create, for example `{ topology: 'ring', nodes: 5 }`, or a CreateNetworkRequest.
+   *   The type check rejects a misspelled literal `strategy`. The server validates any other string.
    * @throws {PeersterError} `INVALID_REQUEST`, `INVALID_SETTING`, `NAME_IN_USE`, `UNSUPPORTED` or `PROGRAM_FAILED`.
    */
-  static async create(
+  static async create<Strategy extends string = StrategyNameOrPath>(
     server: string | ServerConnection,
-    network: NetworkOptions,
+    network: NetworkOptions<string extends Strategy ? Strategy : StrategyNameOrPath>,
     { tls, token, ...options }: CallOptions & Credentials = {},
   ): Promise<Network> {
     const connection = typeof server === 'string' ? connectLazily(server, { tls, token }) : server;

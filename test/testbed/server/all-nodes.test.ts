@@ -3,7 +3,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Network } from '../../../clients/typescript/src/network.js';
-import type { NetworkOptions } from '../../../clients/typescript/src/network-options.js';
 import { LocalNodeRoute } from '../../../src/api/node-route.js';
 import { MessageKind, type NodeMessage, type WatchRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
@@ -177,10 +176,7 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
   'watches in a cluster deliver new messages after nodes lose their state (engine %s)',
   async (engine) => {
     const { address } = await startTestServer();
-    const network = await Network.create(
-      address,
-      networkRequest('complete', 3, { engine, cluster: 'board' }) as NetworkOptions,
-    );
+    const network = await Network.create(address, networkRequest('complete', 3, { engine, cluster: 'board' }));
     onTestFinished(() => network.close());
     const publish = async (text: string): Promise<void> => {
       await network.node('n1').send(text);

@@ -2,7 +2,6 @@
 // Tests that resume tokens and watches do not carry over from one network to another.
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Network } from '../../../clients/typescript/src/network.js';
-import type { NetworkOptions } from '../../../clients/typescript/src/network-options.js';
 import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { stepReader } from '../../api/test-server.js';
 import { type NodeClient, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
@@ -25,7 +24,7 @@ describe.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGI
     'a watch of %s fails if its network is deleted and created again with the same seed',
     async (name) => {
       const { address, networks, node } = await startTestServer();
-      const network = await Network.create(address, request as NetworkOptions);
+      const network = await Network.create(address, request);
       onTestFinished(() => network.close());
       const watch = await network.node(name).watch({ from: 'beginning', filter: { origin: 'n1' } });
       for (const text of ['same', 'old']) await node('n1').sendMessage({ text });

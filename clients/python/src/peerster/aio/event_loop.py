@@ -325,6 +325,9 @@ class EventLoop:
             heapq.heappop(self._timers)
             try:
                 await self._invoke("a timer", timer._app, timer._callback)
+                if timer._interval:
+                    # Read the clock, which the callback may have advanced. An always overdue timer blocks all messages.
+                    await self._apply_lifecycle_events()
             finally:
                 if timer._interval:
                     timer._due += (max(0, self._clock() - timer._due) // timer._interval + 1) * timer._interval

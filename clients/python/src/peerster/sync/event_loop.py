@@ -318,6 +318,9 @@ class EventLoop:
             heapq.heappop(self._timers)
             try:
                 self._invoke("a timer", timer._app, timer._callback)
+                if timer._interval:
+                    # Read the clock, which the callback may have advanced. An always overdue timer blocks all messages.
+                    self._apply_lifecycle_events()
             finally:
                 if timer._interval:
                     timer._due += (max(0, self._clock() - timer._due) // timer._interval + 1) * timer._interval
