@@ -6,7 +6,6 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import { createServer as createTcpServer, isIP, type Socket, type Server as TcpServer } from 'node:net';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
@@ -15,7 +14,7 @@ import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/acc
 import type { RpcMethod } from '../rpc-method.js';
 import { openPort } from '../server/bind.js';
 import { type HttpHandler, rejectRequest } from '../server/http-handler.js';
-import { KEEPALIVE_INTERVAL_MS, type ListeningServer, SHUTDOWN_GRACE_MS } from '../server/listen.js';
+import { KEEPALIVE_INTERVAL_MS, type ListeningServer, waitForShutdownGrace } from '../server/listen.js';
 import { SharedPort } from '../server/shared-port.js';
 
 interface WebOptions {
@@ -60,7 +59,7 @@ export async function serveWeb(grpc: ListeningServer, { page, port, origins = []
     http.close();
     separateListener?.close();
     sharedPort?.close();
-    await Promise.race([waitForResponses(), setTimeout(SHUTDOWN_GRACE_MS, undefined, { ref: false })]);
+    await Promise.race([waitForResponses(), waitForShutdownGrace()]);
     http.closeAllConnections();
   };
   return {

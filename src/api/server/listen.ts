@@ -47,7 +47,8 @@ export interface GrpcServer {
 }
 
 /** Time that open calls have to finish during shutdown before they are terminated, in milliseconds. */
-export const SHUTDOWN_GRACE_MS = 150;
+const SHUTDOWN_GRACE_MS = 150;
+const SHUTDOWN_GRACE_STEP_MS = 10;
 /**
  * Idle time after which a connection is probed, in milliseconds. Without keepalives, the watches of a client whose
  * machine has failed would stay open forever.
@@ -210,8 +211,17 @@ async function openAccess(options: ListenOptions): Promise<PortAccess | undefine
 
 async function close(server: GrpcListener, shutdown: AbortController): Promise<void> {
   shutdown.abort(closedError());
-  await Promise.race([server.shutdown(), setTimeout(SHUTDOWN_GRACE_MS, undefined, { ref: false })]);
+  await Promise.race([server.shutdown(), waitForShutdownGrace()]);
   server.forceShutdown();
+}
+
+/**
+ * Waits for the time that open calls have to finish during shutdown. The wait consists of short steps, because a single
+ * timer could expire while the process is stalled, before any stream has sent its final status.
+ */
+export async function waitForShutdownGrace(): Promise<void> {
+  for (let waitedMs = 0; waitedMs < SHUTDOWN_GRACE_MS; waitedMs += SHUTDOWN_GRACE_STEP_MS)
+    await setTimeout(SHUTDOWN_GRACE_STEP_MS, undefined, { ref: false });
 }
 
 /** Diagnostics channel on which Node.js reports each server that starts listening (since 20.16 and 22.3). */
