@@ -16,20 +16,19 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-// hangingClient accepts subscriptions but never responds to unary calls.
+// hangingClient never responds to unary calls, and confirms only the subscriptions that start at the beginning.
 type hangingClient struct{ pb.NodeServiceClient }
-
-func (hangingClient) GetVersionVector(ctx context.Context, _ *pb.GetVersionVectorRequest, _ ...grpc.CallOption) (*pb.GetVersionVectorResponse, error) {
-	<-ctx.Done()
-	return nil, ctx.Err()
-}
 
 func (hangingClient) ListMessages(ctx context.Context, _ *pb.ListMessagesRequest, _ ...grpc.CallOption) (*pb.ListMessagesResponse, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-func (hangingClient) WatchRumors(context.Context, *pb.WatchRumorsRequest, ...grpc.CallOption) (grpc.ServerStreamingClient[pb.WatchRumorsResponse], error) {
+func (hangingClient) WatchRumors(ctx context.Context, request *pb.WatchRumorsRequest, _ ...grpc.CallOption) (grpc.ServerStreamingClient[pb.WatchRumorsResponse], error) {
+	if !request.FromBeginning {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	return subscribedStream{}, nil
 }
 

@@ -26,7 +26,8 @@ describe('coding conventions', () => {
     const suppressed = [...SOURCES, ...TESTS].filter(({ text }) =>
       /^\s*\/\/\s*@ts-(ignore|nocheck|expect-error)/m.test(text),
     );
-    expect(suppressed.map(({ path }) => path)).toEqual([]);
+    // The one exception asserts that the client's types reject misspelled names.
+    expect(suppressed.map(({ path }) => path)).toEqual(['test/clients/names.test.ts']);
   });
 
   test('no test uses .only, .skip or .todo', () => {

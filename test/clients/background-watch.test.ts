@@ -11,7 +11,7 @@ const CLUSTER = { shape: { $case: 'networkFile', value: 'join: n1\nnodes: 3' }, 
 
 async function open<Item>(starting: StartingWatch<Item>): Promise<Watch<Item>> {
   onTestFinished(async () => void (await starting.return()));
-  return await starting;
+  return starting;
 }
 
 async function readInLoop<Item>(watch: Watch<Item>): Promise<Item | undefined> {

@@ -17,6 +17,7 @@ import { describeFailure } from '../../clients/typescript/src/testing/describe-f
 import { watch } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
+  GapReason,
   MessageKind,
   NodeMessage,
   type WatchRumorsRequest,
@@ -412,7 +413,11 @@ describe('Deduplicator', () => {
     const isDelivered = (entry: NodeMessage): boolean => seen.add(entry);
     const parse = (word: string): NodeMessage => {
       const [firstId = 0, lastId] = word.split('-').map(Number);
-      return { ...message('a', firstId, 0, ''), epoch: 'e', gap: lastId ? { firstId, lastId, reason: 0 } : undefined };
+      return {
+        ...message('a', firstId, 0, ''),
+        epoch: 'e',
+        gap: lastId ? { firstId, lastId, reason: GapReason.GAP_REASON_UNAVAILABLE } : undefined,
+      };
     };
     const delivered = logs.split(' | ').map((log) => {
       const entries = log.split(' ').map(parse).filter(isDelivered);

@@ -113,7 +113,10 @@ inThoroughMode(() =>
       await Promise.race([flood(socket, gossip), ended]);
       const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
       expect(status).toBe(0);
-      const { resumeToken, oldestOffset } = JSON.parse(lines[0] as string).node as Record<'resumeToken' | 'oldestOffset', string>;
+      const { resumeToken, oldestOffset } = JSON.parse(lines[0] as string).node as Record<
+        'resumeToken' | 'oldestOffset',
+        string
+      >;
       expect(decodePosition(resumeToken)).toBe(RUMORS);
       expect(Number(oldestOffset)).toBeGreaterThan(1);
       ended.catch(() => {});

@@ -13,6 +13,7 @@ from functools import partial
 import pytest
 
 from peerster import Application, EventLoop, MemberChange, MemberSnapshot, Message, Network, Node, PeersterError, aio
+from peerster.enums import EngineName
 from peerster.testing import StartNetwork
 
 
@@ -49,7 +50,7 @@ class Chatter:
         self.record(f"{update.member.name} {update.reason}" if isinstance(update, MemberChange) else "snapshot")
 
 
-def run_chatter(create_network: StartNetwork, seed: int, engine: str = "emulated") -> tuple[str, ...]:
+def run_chatter(create_network: StartNetwork, seed: int, engine: EngineName = "emulated") -> tuple[str, ...]:
     trace: list[str] = []
     with create_network(None, nodes=3, join="n1", seed=seed, delay=0.01, loss=0.05, engine=engine) as network:
         network.await_converged()

@@ -73,7 +73,8 @@ export class Settlement {
     const stopping = [...stoppingNodes].find(isUp);
     if (stopping !== undefined) return `${engine.names[stopping]} is shutting down`;
     const unavailable = [...this.unavailable].find(isUp);
-    if (unavailable !== undefined) return `${engine.names[unavailable]} does not respond to ListMembers`;
+    if (unavailable !== undefined)
+      return `${engine.names[unavailable]} does not respond to requests for its member list`;
     const message = tracer.messages.findLast(({ hops }) => hops.some((hop) => isInTransit(hop, engine.time)));
     if (message !== undefined) return `a private message from ${message.origin} to ${message.destination} is in flight`;
     if (!this.areAllSaved()) return `${engine.names[this.lastCheckedDisk]} is still saving messages to its disk`;

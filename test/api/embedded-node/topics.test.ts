@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/index.js';
 import { main } from '../../../src/cli/main.js';
+import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { EventKind, type TraceEvent } from '../../../src/gen/peerster/v1/node.js';
 import type { EmbeddedNode } from '../../../src/index.js';
 import { FakeIo } from '../../cli/fake-io.js';
@@ -39,7 +40,7 @@ test('binary messages are replicated, filtered by topic and restored after a res
   await client.send('plain');
   const sent = await client.send(LARGEST, { topic: 'rare', requestId: 'r', minReplicas: 2 });
   await bob.awaitMessage(await client.send('text', { topic: 'rare' }));
-  const { value: received } = await inbox.next();
+  const received = (await inbox.next()).value as NodeMessage;
   await inbox.return?.();
   expect([received.text, hex(received.data), received.topic]).toEqual(['', hex(LARGEST), 'rare']);
   expect((await bob.watch({ from: 'beginning', topic: 'rare' }).next()).value).toMatchObject({ id: 4, data: LARGEST });

@@ -3,6 +3,7 @@
 import { afterAll, expect, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
+import { MessageKind } from '../../../src/gen/peerster/v1/node.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
 const DISCONNECTS = 20;
@@ -45,12 +46,18 @@ test('a watch yields each rumor once despite lost connections and node crashes',
     for (let each = 0; each < BATCH_SIZE; each++) await publisher.send(String(++sent));
   };
   await send();
-  for await (const { text } of watched.watch({ from: 'beginning' })) {
+  let [kills, resets] = [0, 0];
+  for await (const { kind, text } of watched.watch({ from: 'beginning' })) {
+    if (kind === MessageKind.MESSAGE_KIND_RESET) {
+      resets++;
+      continue;
+    }
     expect(text).toBe(String(++received));
     if (received === DISCONNECTS * BATCH_SIZE) break;
     if (received % BATCH_SIZE !== 1) continue;
     if (received % (DISCONNECTS_PER_KILL * BATCH_SIZE) === 1 && received > 1) {
       await node.kill();
+      kills++;
       node = await start('alice', options);
       proxy.target = node.address;
     }
@@ -59,4 +66,5 @@ test('a watch yields each rumor once despite lost connections and node crashes',
     proxy.disconnectAll();
   }
   expect(received).toBe(DISCONNECTS * BATCH_SIZE);
+  expect(resets).toBe(kills);
 });
