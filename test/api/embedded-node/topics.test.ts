@@ -126,7 +126,7 @@ test('outside a cluster, topics and binary payloads are refused with an error th
     () => client.send(NUL),
     () => client.send('a', { topic: 't' }),
     () => client.sendBatch(['a'], { topic: 't' }),
-    async () => await client.watch({ filter: { topic: 't' } }),
+    async () => client.watch({ filter: { topic: 't' } }),
     () => list(client, 't'),
     () => ann.send(NUL),
   ];
