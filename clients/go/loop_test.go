@@ -293,9 +293,14 @@ func TestEventLoopRejectsMisuse(t *testing.T) {
 	_, err := peerster.NewEventLoop(ctx, network.Node("n1"))
 	expectFailure(t, err, "INVALID_REQUEST", "pass the network")
 	expectEqual(t, startWith(t, loop, func(*peerster.Application) {}, "n2..n3", "?3").Len(), 2)
-	for name, want := range map[string]string{"n9": "UNKNOWN_NODE", "n*": "n2 already has an application", "n1": "n1 runs without membership"} {
-		_, err = peerster.StartApplication(ctx, loop, startChat(nil), name)
-		expectFailure(t, err, want)
+	// The order matters: n1 keeps its application after the failed start, so "n*" would then report n1 instead of n2.
+	for _, misuse := range []struct{ name, want string }{
+		{"n9", "UNKNOWN_NODE"},
+		{"n*", "n2 already has an application"},
+		{"n1", "n1 runs without membership"},
+	} {
+		_, err = peerster.StartApplication(ctx, loop, startChat(nil), misuse.name)
+		expectFailure(t, err, misuse.want)
 	}
 	check(t, loop.RunFor(ctx, time.Second))
 	expectEqual(t, must(network.Node("n1").VersionVector(ctx))(t)["n1"], 0) // The timer of the failed start has not run.
