@@ -45,7 +45,9 @@ export async function testGo({ isThorough }) {
   const vetExampleNode = () => [runCheck(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE })];
   return (
     await Promise.all([
-      ...[MODULE, GRADER, COUNTER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
+      ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
+      // The counter example starts a server for each seed, and -short limits it to two seeds.
+      testGoModule(COUNTER, isThorough || process.env['PEERSTER_THOROUGH'] ? flags : [...flags, '-short']),
       ...(isThorough ? vetExampleNode() : []),
     ])
   ).flat();

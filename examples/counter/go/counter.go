@@ -2,6 +2,7 @@
 //
 //	go -C examples/counter/go test          # tests Counter, which passes
 //	go -C examples/counter/go test -buggy   # tests BuggyCounter, which fails for some seeds
+//	go -C examples/counter/go test -short   # runs two seeds instead of six
 package counter
 
 import (

@@ -25,7 +25,11 @@ func start(ctx context.Context, app *peerster.Application) (replica, error) {
 }
 
 func TestPartitionAndRestart(t *testing.T) {
-	for seed := uint64(1); seed <= 6; seed++ {
+	seeds := []uint64{1, 2, 3, 4, 5, 6}
+	if testing.Short() {
+		seeds = []uint64{5, 6} // Each seed starts a server. BuggyCounter fails with seed 5.
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { testSeed(t, seed) })
 	}
 }

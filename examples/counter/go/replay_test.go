@@ -3,6 +3,7 @@
 package counter
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
@@ -16,7 +17,7 @@ var (
 )
 
 func TestBugIsFoundAndReplayed(t *testing.T) {
-	found := runFailingTests(t, "^TestPartitionAndRestart$", "-buggy", "-test.failfast")
+	found := runFailingTests(t, "^TestPartitionAndRestart$", "-buggy", "-test.failfast", fmt.Sprint("-test.short=", testing.Short()))
 	failure, command := failurePattern.FindString(found), commandPattern.FindStringSubmatch(found)
 	if failure == "" || command == nil {
 		t.Fatalf("the output has no lost increment or no command:\n%s", found)
@@ -34,7 +35,7 @@ func runFailingTests(t *testing.T, pattern string, flags ...string) string {
 	check(t, err)
 	output, err := exec.Command(program, append([]string{"-test.run=" + pattern}, flags...)...).CombinedOutput()
 	if err == nil {
-		t.Fatalf("%s passed with %v:\n%s", pattern, flags, output)
+		t.Fatalf("%s passed with %v; add a seed that fails to counter_test.go:\n%s", pattern, flags, output)
 	}
 	return string(output)
 }
