@@ -48,6 +48,9 @@ func (a *Application) Random() *rand.Rand { return a.random }
 
 // OnMessage adds a handler for every entry of the node's log, from the beginning of the log. The entries include the
 // node's own messages and gaps ([MessageGap]). Call OnMessage in the start function, so that no entry is missed.
+//
+// Timers do not wait for the log. After a restart, a timer can fire before the node has caught up from its peers, and
+// even before its stored log is delivered. Make the work of timers idempotent.
 func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.NodeMessage) error) {
 	a.onMessage = append(a.onMessage, handler)
 }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+import signal
 import subprocess
 import sys
 from itertools import islice
@@ -18,7 +19,7 @@ from peerster.testing import StartNetwork
 ROOT = Path(__file__).parents[3]
 EXAMPLE = ROOT / "examples/counter"
 PAGE = (ROOT / "docs/getting-started/test-an-application.md").read_text(encoding="utf-8")
-BUGGY, HEALTHY, PARTITION, FIXED, RESTART, SERVE = re.findall(r"^```python\n(.*?)^```", PAGE, re.M | re.S)
+BUGGY, HEALTHY, PARTITION, FIXED, RESTART, MEMBERS, SERVE = re.findall(r"^```python\n(.*?)^```", PAGE, re.M | re.S)
 TESTS = "\n\n".join([HEALTHY, PARTITION, RESTART])
 
 
@@ -61,6 +62,21 @@ def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: p
     project.runpytest_inprocess(*shlex.split(command)[1:], "test_counter.py::test_restart").assert_outcomes(passed=2)
 
 
+def test_the_seed_on_the_page_fails(project: pytest.Pytester) -> None:
+    [arguments] = re.findall(r"^\.venv/bin/pytest (.* --peerster-seed \d+)$", PAGE, re.M)
+    project.makepyfile(counter=BUGGY)
+    result = project.runpytest_inprocess(*shlex.split(arguments))
+    assert "TIMED_OUT: the condition was still false" in result.stdout.str(), (
+        f"pytest {arguments} no longer shows the bug: update the seed and the output in "
+        "docs/getting-started/test-an-application.md from a run with a seed that fails"
+    )
+
+
+def test_the_member_example_detects_a_crash(project: pytest.Pytester) -> None:
+    project.makepyfile(test_members=MEMBERS)
+    project.runpytest_inprocess("test_members.py").assert_outcomes(passed=1)
+
+
 @pytest.mark.thorough
 def test_the_fixed_counter_passes_every_test(project: pytest.Pytester) -> None:
     project.makepyfile(counter=FIXED)
@@ -73,13 +89,18 @@ def test_the_fixed_counter_passes_on_real_sockets(project: pytest.Pytester) -> N
 
 
 def test_the_service_counts_on_a_real_node_and_continues_after_its_own_restart(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(counter=FIXED.replace("uniform(0, 5)", "uniform(0.3, 0.5)"), serve=SERVE)
+    # If a shell has started the tests in the background, the service inherits an ignored SIGINT.
+    enable_sigint = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+    pytester.makepyfile(counter=FIXED.replace("uniform(0, 5)", "uniform(0.3, 0.5)"), serve=enable_sigint + SERVE)
     with Node.start("alice", cluster="demo") as node:
         command = [sys.executable, "serve.py", node.address]
         for value in 3, 6:
-            with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as service:
+            with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as service:
                 try:
                     assert service.stdout is not None
                     assert f"{{'alice': {value}}}\n" in islice(service.stdout, 10)
+                    service.send_signal(signal.SIGINT)
+                    assert "Traceback" not in service.communicate(timeout=30)[1]
+                    assert service.returncode == 0
                 finally:
                     service.kill()

@@ -40,7 +40,12 @@ export interface Application {
   time(): number;
   /** Returns a number in [0, 1). The sequence depends on the network's seed, the node and its number of starts. */
   random(): number;
-  /** Adds a handler for every entry of the node's log from its beginning, including own messages and gaps. */
+  /**
+   * Adds a handler for every entry of the node's log from its beginning, including own messages and gaps.
+   *
+   * Timers do not wait for the log. After a restart, a timer can fire before the node has caught up from its peers,
+   * and even before its stored log is delivered. Make the work of timers idempotent.
+   */
   onMessage(handler: Handler<[message: NodeMessage]>): void;
   /**
    * Adds a handler that receives a snapshot of the members, and then each change.

@@ -143,7 +143,11 @@ class PeerReachability(_StrEnum):
 
 
 class MemberState(_StrEnum):
-    """The state of a cluster member, as seen by one node."""
+    """The state of a cluster member, as seen by one node.
+
+    The values are ``ALIVE`` (reachable), ``FAILED`` (crashed or partitioned) and ``LEFT`` (announced its departure).
+    By default, a crashed member becomes ``FAILED`` after about 3.5 seconds.
+    """
 
     UNSPECIFIED = "unspecified"
     ALIVE = "alive"
@@ -155,7 +159,12 @@ class MemberState(_StrEnum):
 
 
 class MemberChangeReason(_StrEnum):
-    """The reason for a change to a cluster member."""
+    """The reason for a change to a cluster member.
+
+    The values are ``JOINED`` (new member), ``RECOVERED`` (reachable again), ``RESTARTED`` (new epoch), ``UPDATED`` (new
+    tags or address), ``UNREACHABLE`` (failed), ``LEFT`` (graceful shutdown), ``NAME_CONFLICT`` (left because an older
+    member has its name) and ``FORGOTTEN`` (removed from the list).
+    """
 
     UNSPECIFIED = "unspecified"
     JOINED = "joined"

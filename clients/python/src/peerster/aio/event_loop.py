@@ -93,6 +93,9 @@ class Application:
 
         A handler that is registered at the start receives the log from the beginning, so the application can rebuild
         its state after a restart. A gap has no payload, and its ``gap`` attribute is not None.
+
+        Timers do not wait for the log. After a restart, a timer can fire before the node has caught up from its peers,
+        and even before its stored log is delivered. Make the work of timers idempotent.
         """
         self._message_handlers.append(handler)
 
