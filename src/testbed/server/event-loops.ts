@@ -308,7 +308,7 @@ class Application {
       if (statusOf(error) !== GRPC_STATUS_CODES.RESUME_TOKEN_EXPIRED) throw error;
       throw new PeersterError(
         'RESUME_TOKEN_EXPIRED',
-        `${this.name} has discarded a message that its application has not received; run the event loop more often, or increase the size of the node's log`,
+        `${this.name} has discarded a message that its application has not received, because its log is full; increase the maxLogEntries or maxLogBytes setting. The log must fit all messages that arrive at once, for example after a restart, or while the event loop is not running`,
       );
     }
   }

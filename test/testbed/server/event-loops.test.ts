@@ -172,6 +172,7 @@ describe('PollEventLoop in virtual time', () => {
       await networks.advance({ duration: toDuration(100) });
     }
     expect(await callError(poll(FAR_MS))).toMatchObject({ reason: 'RESUME_TOKEN_EXPIRED' });
+    await expect(poll(FAR_MS)).rejects.toThrow(/increase the maxLogEntries or maxLogBytes setting/);
   });
 
   test('rejects invalid requests, and deletes closed and least recently polled loops', async () => {
