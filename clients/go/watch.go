@@ -195,7 +195,7 @@ func (w *Watch) items(isLoop bool) iter.Seq2[*pb.NodeMessage, error] {
 			}
 			response, err := w.recvWithTimeout()
 			if err != nil {
-				if err := w.resume(err, w.subscribe); err != nil {
+				if err := w.resume(err, w.resubscribe); err != nil {
 					yield(nil, err)
 					return
 				}
@@ -319,6 +319,18 @@ func (s *subscription) replaceStream(open func() error) error {
 	}
 	s.streamCtx, s.cancelStream = context.WithCancel(s.node.OutgoingContext(s.ctx))
 	return wrap(s.within(limit, status.Errorf(codes.Unavailable, "no response received within %v", limit), open))
+}
+
+// resubscribe calls subscribe. If an emulated node is down, a foreground wait advances virtual time to its restart.
+func (w *Watch) resubscribe() error {
+	err := w.subscribe()
+	var e *Error
+	if w.isVirtual && w.isForeground && errors.As(err, &e) && e.IsTransient() && w.streamCtx.Err() == nil {
+		if err := w.awaitMessage(); err != nil {
+			return wrap(err)
+		}
+	}
+	return err
 }
 
 // subscribe replaces the current stream with a new stream that starts at the stored resume token.

@@ -2,7 +2,9 @@
 // Tests that foreground waits advance virtual time and that background readers do not.
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 import type { InternalWatchOptions, StartingWatch, Watch } from '../../clients/typescript/src/watch.js';
+import { NodeMemory } from '../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../support/open-network.js';
 
 const STALL_MS = 400;
@@ -80,3 +82,27 @@ test('a loop advances the clock if advanceTime is true', async () => {
   await network.node('n1').send('hello');
   expect(await readInLoop(watch)).toMatchObject({ text: 'hello' });
 });
+
+test.each(['messages', 'members'])(
+  'a foreground wait for %s advances virtual time while its node is down',
+  async (kind) => {
+    const network = await openCluster();
+    const [node, nodes, options] = [network.node('n2'), { names: ['n2'] }, { timeout: 2_000 }];
+    const watch = await open<unknown>(kind === 'members' ? node.watchMembers(options) : node.watch(options));
+    if (kind === 'members') await watch.next();
+    const start = await network.advance(0);
+    await network.rpc.runTimeline({
+      network: network.name,
+      entries: [
+        { at: toDuration(1_000), action: { $case: 'crash', value: nodes } },
+        { at: toDuration(5_000), action: { $case: 'restart', value: { nodes, memory: NodeMemory.NODE_MEMORY_LOST } } },
+      ],
+    });
+    for (const elapsed of [2_000, 4_000]) {
+      await expect(watch.next()).rejects.toThrow(/within 2000 ms of virtual time/);
+      expect((await network.advance(0)) - start).toBeCloseTo(elapsed);
+    }
+    expect((await watch.next()).done).toBe(false);
+    expect((await network.advance(0)) - start).toBeCloseTo(5_000);
+  },
+);

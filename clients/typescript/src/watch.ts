@@ -241,12 +241,14 @@ async function* openStream(
   const progressInterval = toDuration(stallTimeout / HEARTBEATS_PER_STALL_TIMEOUT);
   const deadline = new StreamDeadline(state, options);
   const { callOptions } = deadline;
+  let isOpen = false;
   try {
     for await (const response of connection.node.watchRumors(
       { ...state.start, filter, progressInterval },
       callOptions,
     )) {
       deadline.clear();
+      isOpen = true;
       checkStall(response, options);
       yield response;
       // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
@@ -258,6 +260,10 @@ async function* openStream(
     }
     deadline.throwIfExpired();
   } catch (error) {
+    deadline.clear();
+    // If the node is down, only the long poll can advance virtual time to its restart.
+    if (!isOpen && state.isVirtual && reader?.isForeground !== false && asTransientError(error) !== undefined)
+      await awaitNextMessage(connection, state, options, callOptions);
     throw deadline.explain(error);
   } finally {
     deadline.clear();

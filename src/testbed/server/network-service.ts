@@ -42,6 +42,7 @@ import {
 } from './admission.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
+import { withLastingPolls } from './long-polls.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
 import { describeCreationWarnings, openOrCreateNetwork } from './methods/create-network.js';
 import { explain, withExplanations } from './methods/explain.js';
@@ -365,7 +366,7 @@ function isServerHealthCall(path: string, { metadata }: CallContext): boolean {
   return path.startsWith(`/${HealthDefinition.fullName}/`) && !metadata.has(NODE_METADATA_KEY);
 }
 
-/** Returns the route for a call. Throws the errors of `findNode`, and CLOSED if the node is unavailable. */
+/** Returns the route for a call. Throws the errors of `findNode`. A call to an unavailable node throws CLOSED. */
 function findRoute(networks: NetworkRegistry, path: string, call: CallContext): Pick<NodeRoute, 'call'> {
   if (isForAllNodes(call)) {
     checkAllNodesMethod(path);
@@ -373,7 +374,9 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
     return withExplanations(hosted, undefined, hosted.allNodes);
   }
   const { hosted, node } = findNode(networks, call);
-  return withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node));
+  return withLastingPolls(hosted, node, () =>
+    withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node)),
+  );
 }
 
 function isForAllNodes({ metadata }: CallContext): boolean {

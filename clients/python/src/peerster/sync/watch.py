@@ -162,12 +162,16 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
 
     def _read(self, deadline: Deadline, foreground: bool) -> _Response | None:
         """Reads one response, or makes one attempt to reconnect and returns None."""
+        virtual_timeout = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if deadline.seconds is None else deadline.seconds
         try:
             if self._responses is None or not self._subscribed:
+                if self._virtual and foreground:
+                    self._advance(virtual_timeout)  # If the node is down, this call waits for its restart.
+                    deadline = Deadline(None)
                 self._resubscribe(deadline)
                 return None
             if self._virtual and foreground:
-                self._advance(DEFAULT_VIRTUAL_TIMEOUT_SECONDS if deadline.seconds is None else deadline.seconds)
+                self._advance(virtual_timeout)
                 deadline = Deadline(None)  # The server has enforced the timeout in virtual time.
             return self._receive(self._responses, deadline)
         except (PeersterError, StopIteration) as error:
