@@ -179,6 +179,14 @@ describe('BroadcastSet', () => {
     expect(accepted).toEqual(['1 of n2 "a" at 120 from 2', '2 of n2 "b" at 120 from 2']);
   });
 
+  test('BroadcastSet does not mistake the checksum byte for a broadcast value', () => {
+    const { set, numbers, accepted } = setOf(['n2', 'a']);
+    set.addDatagram(Buffer.from('{"body":{"type":"ping"}}0'), N3, 100);
+    set.addDatagram(Buffer.from('{"body":{"value":0}}x'), N2, 120);
+    set.addReadReply(numbers, 150, 160);
+    expect(accepted).toEqual(['1 of n2 "a" at 120 from 2']);
+  });
+
   test('BroadcastSet attributes a delivery to the most recent sender if no datagram contained the broadcast value', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);

@@ -16,13 +16,12 @@ const ID_FIELD_PATTERN = /"(?:id|msg_id|in_reply_to)"\s*:\s*\d+/g;
 const INTEGER_PATTERN = /(?<![\w.-])\d+(?:\.0)?(?![\w.-])/g;
 
 /**
- * Returns every integer in a Maelstrom message, except for message IDs. Any of them may be a broadcast value, because
- * nodes choose their own message formats.
+ * Returns every integer in a datagram between Maelstrom nodes, except for message IDs. Any of them may be a broadcast
+ * value, because nodes choose their own message formats. The last byte is the testbed's checksum and is ignored.
  */
-export function findBroadcastNumbers(message: Uint8Array): readonly number[] {
-  return (Buffer.from(message).toString('latin1').replaceAll(ID_FIELD_PATTERN, '').match(INTEGER_PATTERN) ?? []).map(
-    Number,
-  );
+export function findBroadcastNumbers(datagram: Uint8Array): readonly number[] {
+  const message = Buffer.from(datagram.subarray(0, -1)).toString('latin1');
+  return (message.replaceAll(ID_FIELD_PATTERN, '').match(INTEGER_PATTERN) ?? []).map(Number);
 }
 
 /**
