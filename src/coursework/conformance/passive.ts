@@ -6,6 +6,7 @@ import { isRumor, isStatusPacket, statusOf } from '../../core/protocol/packet.js
 import { GOSSIP_SCHEMA } from '../../gen/gossip-schema.js';
 import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../wire/codec.js';
+import { keepCourseFields } from '../../wire/course-fields.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
 import type { Requirement } from './requirement.js';
 
@@ -92,8 +93,18 @@ export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   W17: `A node must not send packets larger than ${LIMITS.datagramBytes} bytes.`,
 };
 
-/** Returns the encoding requirements that a datagram violates, each with a description of the expected encoding. */
-export function findWireViolations(bytes: Uint8Array): readonly (readonly [Requirement, string])[] {
+/**
+ * Returns the encoding requirements that a datagram violates, each with a description of the expected encoding.
+ *
+ * @param hasCapabilities Whether the sender has announced capabilities. If not, only the course's fields are checked.
+ */
+export function findWireViolations(
+  datagram: Uint8Array,
+  hasCapabilities = false,
+): readonly (readonly [Requirement, string])[] {
+  const bytes = hasCapabilities || datagram.length > LIMITS.datagramBytes ? datagram : keepCourseFields(datagram);
+  // The datagram contains only a packet type that the course does not define.
+  if (bytes.length === 0 && datagram.length > 0) return [];
   const { fields, disposition } = explain(bytes, 'course');
   if (disposition.dropped && disposition.reason === 'oversize')
     return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];

@@ -13,6 +13,8 @@ import { isRumor } from '../../core/protocol/packet.js';
 import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
 import { getFailureKey, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { decode, encode } from '../../wire/codec.js';
+import { keepCourseFields } from '../../wire/course-fields.js';
+import { explain } from '../../wire/explain.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
   CONFORMANCE_CHECKS,
@@ -348,7 +350,7 @@ function createAttempt(
     excessiveLag: lag > window / 4 ? lag : undefined,
     hasSent: received.length > 0,
     hasPrinted: harness.lines().some(findLineFormat),
-    undecodableDatagram: received.some((bytes) => typeof decode(bytes, 'course') !== 'string')
+    undecodableDatagram: received.some((bytes) => typeof decode(keepCourseFields(bytes), 'course') !== 'string')
       ? undefined
       : received[0],
     failures: hasStarted ? [...failures] : [],
@@ -361,8 +363,11 @@ function findPassiveViolations(harness: Harness, hasUnusualInput: boolean): Read
   const { transcript: entries, address } = harness;
   const violations = new Map<Requirement, CheckEvidence>();
   const wellFormed = findRequirementsWithValidOutput(harness.lines());
+  const hasCapabilities = entries.some(
+    (entry) => entry.kind === 'received' && explain(entry.bytes, 'course').capabilities !== 0,
+  );
   for (const [i, entry] of entries.entries()) {
-    for (const [requirement, expected] of findEntryViolations(entry, address, hasUnusualInput)) {
+    for (const [requirement, expected] of findEntryViolations(entry, address, hasUnusualInput, hasCapabilities)) {
       if (!violations.has(requirement) && !wellFormed.has(requirement))
         violations.set(
           requirement,
@@ -381,14 +386,15 @@ function findEntryViolations(
   entry: TranscriptEntry,
   address: string,
   hasUnusualInput: boolean,
+  hasCapabilities: boolean,
 ): readonly (readonly [Requirement, string])[] {
   const violated = entry.kind === 'line' ? findLineViolation(entry.text) : undefined;
   if (entry.kind !== 'received') return violated === undefined ? [] : [violated];
   if (entry.source !== address)
     return [['P1', `a datagram from the node's gossip address ${address}, not from ${entry.source}`]];
   const packet = decode(entry.bytes, 'course');
-  const form = hasUnusualInput ? [] : findWireViolations(entry.bytes);
-  if (typeof packet === 'string' || !usesProtocolExtension(packet)) return form;
+  const form = hasUnusualInput ? [] : findWireViolations(entry.bytes, hasCapabilities);
+  if (!hasCapabilities || typeof packet === 'string' || !usesProtocolExtension(packet)) return form;
   return [...form, ['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']];
 }
 

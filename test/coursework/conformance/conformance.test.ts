@@ -104,6 +104,15 @@ describe('findWireViolations', () => {
     expect(findWireViolations(fromHex(bytes)).map(([violated]) => violated)).toEqual([requirement]);
   });
 
+  test.each([
+    ['a packet type in field 16', '82010a0a065465737465642014'],
+    ['a number in field 13 after a rumor', '12080a014110011a01786805'],
+    ['a number in field 22 of a rumor', '120b0a014110011a0178b00105'],
+  ])('findWireViolations accepts %s only from a node without capabilities', (_what, bytes) => {
+    expect(findWireViolations(fromHex(bytes))).toEqual([]);
+    expect(findWireViolations(fromHex(bytes), true)).not.toEqual([]);
+  });
+
   test('findWireViolations reports a packet that exceeds the maximum datagram size (W17)', () => {
     expect(findWireViolations(new Uint8Array(65_508)).map(([violated]) => violated)).toEqual(['W17']);
   });

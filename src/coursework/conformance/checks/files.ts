@@ -2,7 +2,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
-  type DataReply,
   type DataRequest,
   dataReply,
   dataRequest,
@@ -13,6 +12,7 @@ import {
   searchResult,
 } from '../../../core/protocol/packet.js';
 import { stripLoggerFormat } from '../../../node/logging/line-reader.js';
+import { keepCourseFields } from '../../../wire/course-fields.js';
 import { explain } from '../../../wire/explain.js';
 import { ALIGNED_FILE, bytesEqual, ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
@@ -25,7 +25,7 @@ const serveBlocksCheck: Check = {
   requirements: {
     F1: 'A node must split a file into chunks of 8,192 bytes.',
     F2: 'A node must concatenate the chunk hashes into a metafile and identify the file by the hash of that metafile.',
-    F3: 'A node must answer a DataRequest with the requested block and a hop limit of 9 (or 10 in 2018).',
+    F3: 'A node must answer a DataRequest with the requested block.',
     F6: 'A node must not append an empty chunk if the file size is a multiple of 8,192 bytes.',
     F15: 'A node must not answer a request for data that it does not have.',
   },
@@ -33,12 +33,9 @@ const serveBlocksCheck: Check = {
   setup: { sharesFiles: true },
   async run(harness) {
     const ann = harness.peer(0);
-    await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
+    await harness.announceRoute(ann, rumor('Ann', 1, 'hello from Ann'));
     await harness.runClient({ file: 'odd.bin' });
-    const metafile = await requestBlock(harness, ann, UNALIGNED_FILE, UNALIGNED_FILE.metahash, 'F2');
-    const expectedPacket = dataReply(harness.name, 'Ann', 9, UNALIGNED_FILE.metahash, UNALIGNED_FILE.metafile);
-    if (!harness.deadlines.isSourceHopLimit(metafile.hopLimit))
-      throw new ViolationError('F3', ['hop limit 9', expectedPacket], `hop limit ${metafile.hopLimit}`);
+    await requestBlock(harness, ann, UNALIGNED_FILE, UNALIGNED_FILE.metahash, 'F2');
     harness.markPassed('F2');
     for (const hash of UNALIGNED_FILE.hashes) await requestBlock(harness, ann, UNALIGNED_FILE, hash, 'F1');
     harness.markPassed('F1', 'F3');
@@ -63,7 +60,7 @@ async function requestBlock(
   file: ChunkedFile,
   hash: Uint8Array,
   requirement: Requirement,
-): Promise<DataReply> {
+): Promise<void> {
   const mark = ann.received.length;
   const expectedPacket = dataReply(harness.name, 'Ann', 9, hash, file.block(hash) as Uint8Array);
   const end = harness.now + harness.deadlines.reply;
@@ -76,7 +73,7 @@ async function requestBlock(
     if (reply === undefined) continue;
     if (!bytesEqual(new ChunkedFile(reply.data).hashes[0] ?? new Uint8Array(0), hash))
       throw new ViolationError('F3', ['data that matches the requested hash', expectedPacket]);
-    return reply;
+    return;
   }
   throw timingViolation(
     requirement,
@@ -86,30 +83,27 @@ async function requestBlock(
   );
 }
 
-/**
- * Checks downloads. The scripted peer responds to each request with a corrupted block, followed by two copies of the
- * correct block.
- */
+/** Checks a download from a peer that responds correctly to every request. */
 const downloadCheck: Check = {
   requirements: {
-    F4: 'A node must accept a DataReply only if its data matches the requested hash.',
-    F10: 'A node must download from the source that the user specified.',
+    F10: 'A node must download a file from the source that the user specified.',
     O14: 'A node must print a DOWNLOADING line with the source of each block that it downloads.',
     O15: 'A node must print a RECONSTRUCTED line when a download completes.',
-    B4: 'A node must keep running if it receives the final DataReply twice.',
   },
   needsSockets: true,
   async run(harness) {
     const ann = harness.peer(0);
-    await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
-    for (const [name, file] of [
-      ['odd.bin', UNALIGNED_FILE],
-      ['even.bin', ALIGNED_FILE],
-    ] as const)
-      await download(harness, ann, name, file);
-    harness.markPassed('F4', 'F10');
-    await harness.sendAndAwaitAck(ann, rumor('Bob', 1, 'still there?'));
-    harness.markPassed('B4');
+    await harness.announceRoute(ann, rumor('Ann', 1, 'hello from Ann'));
+    ann.onPacket = (packet) =>
+      packet.kind === 'dataRequest' && respondToRequest(ann, packet, UNALIGNED_FILE, (data) => [data]);
+    await harness.runClient({ file: 'odd.bin', request: UNALIGNED_FILE.metahashHex, dest: 'Ann' });
+    const hasRequest = () => ann.packetsOf('dataRequest').length > 0;
+    await harness.expect('F10', 'a DataRequest sent to the next hop toward Ann', hasRequest);
+    const result = await waitForDownload(harness, 'odd.bin', UNALIGNED_FILE.bytes.length, () => false);
+    const expected = 'a copy of the shared file in _Downloads/odd.bin';
+    if (result === undefined) throw timingViolation('F10', expected, DOWNLOAD_TIMEOUT_MS, 'no complete file');
+    if (!bytesEqual(result, UNALIGNED_FILE.bytes)) throw new ViolationError('F10', expected, 'different contents');
+    harness.markPassed('F10');
     await expectLine(harness, 'O14', 'DOWNLOADING metafile of odd.bin from Ann');
     await expectLine(harness, 'O14', 'DOWNLOADING odd.bin chunk 1 from Ann');
     await expectLine(harness, 'O14', 'DOWNLOADING odd.bin chunk 3 from Ann');
@@ -117,21 +111,42 @@ const downloadCheck: Check = {
   },
 };
 
-async function download(harness: Harness, ann: ScriptedPeer, name: string, file: ChunkedFile): Promise<void> {
-  ann.onPacket = (packet) => packet.kind === 'dataRequest' && respondToRequest(ann, packet, file);
+/**
+ * Checks downloads from a peer that responds to each request with a corrupted block, followed by two copies of the
+ * correct block.
+ */
+const corruptedDownloadCheck: Check = {
+  requirements: {
+    F4: 'A node must accept a DataReply only if its data matches the requested hash.',
+    B4: 'A node must keep running if it receives the final DataReply twice.',
+  },
+  needsSockets: true,
+  async run(harness) {
+    const ann = harness.peer(0);
+    await harness.announceRoute(ann, rumor('Ann', 1, 'hello from Ann'));
+    await downloadWithCorruption(harness, ann, 'odd.bin', UNALIGNED_FILE);
+    await downloadWithCorruption(harness, ann, 'even.bin', ALIGNED_FILE);
+    harness.markPassed('F4');
+    await harness.sendAndAwaitAck(ann, rumor('Bob', 1, 'still there?'));
+  },
+};
+
+async function downloadWithCorruption(
+  harness: Harness,
+  ann: ScriptedPeer,
+  name: string,
+  file: ChunkedFile,
+): Promise<void> {
+  const toReplies = (data: Uint8Array) => [data.map((byte, i) => (i === 0 ? byte ^ 1 : byte)), data, data];
+  ann.onPacket = (packet) => packet.kind === 'dataRequest' && respondToRequest(ann, packet, file, toReplies);
   const mark = ann.received.length;
   const hasUnknownRequest = () =>
     ann.packetsOf('dataRequest', mark).some(({ hashValue }) => file.block(hashValue) === undefined);
   await harness.runClient({ file: name, request: file.metahashHex, dest: 'Ann' });
-  const hasRequest = () => ann.packetsOf('dataRequest', mark).length > 0;
-  await harness.expect('F10', 'a DataRequest sent to the next hop toward Ann', hasRequest);
+  if ((await harness.waitFor(() => ann.packetsOf('dataRequest', mark)[0])) === undefined)
+    throw new InconclusiveError('the node sent no DataRequest (F10)');
   harness.violatedByCrash = 'B4';
-  const result = await waitForDownload(
-    harness,
-    join(harness.directory, '_Downloads', name),
-    file.bytes.length,
-    hasUnknownRequest,
-  );
+  const result = await waitForDownload(harness, name, file.bytes.length, hasUnknownRequest);
   if (hasUnknownRequest())
     throw new ViolationError(
       'F4',
@@ -143,26 +158,31 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
     throw new ViolationError('F4', 'a download identical to the shared file', 'a file that contains corrupted data');
 }
 
-function respondToRequest(ann: ScriptedPeer, { origin, destination, hashValue }: DataRequest, file: ChunkedFile): void {
+/** Sends one DataReply for each payload that `toReplies` derives from the requested block. */
+function respondToRequest(
+  ann: ScriptedPeer,
+  { origin, destination, hashValue }: DataRequest,
+  file: ChunkedFile,
+  toReplies: (block: Uint8Array) => readonly Uint8Array[],
+): void {
   const data = file.block(hashValue);
   if (data === undefined) return;
-  const wrong = data.map((byte, i) => (i === 0 ? byte ^ 1 : byte));
-  for (const each of [wrong, data, data]) ann.send(dataReply(destination, origin, 9, hashValue, each));
+  for (const each of toReplies(data)) ann.send(dataReply(destination, origin, 9, hashValue, each));
 }
 
 /**
- * Polls until the file at `path` has `length` bytes, and returns its contents. Returns undefined on timeout or if
+ * Polls until the downloaded file has `length` bytes, and returns its contents. Returns undefined on timeout or if
  * `shouldAbort` returns true.
  */
 async function waitForDownload(
   harness: Harness,
-  path: string,
+  name: string,
   length: number,
   shouldAbort: () => boolean,
 ): Promise<Uint8Array | undefined> {
   const end = harness.now + DOWNLOAD_TIMEOUT_MS;
   while (harness.now < end && !shouldAbort()) {
-    const bytes = await readFile(path).catch(() => undefined);
+    const bytes = await readFile(join(harness.directory, '_Downloads', name)).catch(() => undefined);
     if (bytes?.length === length) return bytes;
     await harness.wait(POLL_INTERVAL_MS / 3);
   }
@@ -192,12 +212,12 @@ const searchResponseCheck: Check = {
   setup: { sharesFiles: true },
   async run(harness) {
     const [ann, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
+    await harness.announceRoute(ann, rumor('Ann', 1, 'hello from Ann'));
     await harness.runClient({ file: 'reading-list.txt' });
     const reply = await waitForReply(harness, ann);
     checkPackedMaps(ann);
     harness.markPassed('W7');
-    checkResult(reply, expectedReply(harness), harness.deadlines.isSourceHopLimit(reply.hopLimit));
+    checkResult(reply, expectedReply(harness));
     await checkBudgets(harness, [b, c], ['2, 2']);
     harness.markPassed('Q2', 'Q3');
     await checkDuplicates(harness, ann, b);
@@ -207,14 +227,14 @@ const searchResponseCheck: Check = {
 };
 
 /**
- * Searches for the shared file and returns the reply. The node may still be indexing the file, so the request is
- * repeated once after the duplicate window has passed.
+ * Searches for the shared file by its full name, because partial matches belong to Q1, and returns the reply. The node
+ * may still be indexing the file, so the request is repeated once after the duplicate window has passed.
  */
 async function waitForReply(harness: Harness, ann: ScriptedPeer): Promise<SearchReply> {
-  ann.send(searchRequest('Ann', 5, ['list']));
+  ann.send(searchRequest('Ann', 5, ['reading-list.txt']));
   const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], SEARCH_RETRY_DELAY_MS);
   if (first !== undefined) return first;
-  ann.send(searchRequest('Ann', 5, ['list']));
+  ann.send(searchRequest('Ann', 5, ['reading-list.txt']));
   const expected = ['a SearchReply that lists the file', expectedReply(harness)] as const;
   return harness.expect('Q2', expected, () => ann.packetsOf('searchReply')[0]);
 }
@@ -223,19 +243,11 @@ function expectedReply(harness: Harness): SearchReply {
   return searchReply(harness.name, 'Ann', 9, [searchResult('reading-list.txt', UNALIGNED_FILE.metahash, [1, 2, 3], 3)]);
 }
 
-function checkResult(
-  { destination, hopLimit, results }: SearchReply,
-  expectedPacket: SearchReply,
-  hasInitialHopLimit: boolean,
-): void {
+function checkResult({ destination, results }: SearchReply, expectedPacket: SearchReply): void {
   const [result] = results;
   const map = result?.chunkMap.join(',');
-  if (destination !== 'Ann' || !hasInitialHopLimit)
-    throw new ViolationError(
-      'Q2',
-      ['destination Ann and hop limit 9', expectedPacket],
-      `destination ${destination} and hop limit ${hopLimit}`,
-    );
+  if (destination !== 'Ann')
+    throw new ViolationError('Q2', ['destination Ann', expectedPacket], `destination ${destination}`);
   if (result?.fileName !== 'reading-list.txt')
     throw new ViolationError('Q2', ['the file name reading-list.txt', expectedPacket], result?.fileName ?? 'no result');
   if (Buffer.compare(result.metafileHash, UNALIGNED_FILE.metahash) !== 0)
@@ -248,7 +260,7 @@ function checkResult(
 function checkPackedMaps(ann: ScriptedPeer): void {
   const reply = ann.received.find(({ packet }) => packet?.kind === 'searchReply');
   if (reply === undefined) return;
-  const message = explain(reply.bytes, 'course').fields[0]?.value;
+  const message = explain(keepCourseFields(reply.bytes), 'course').fields[0]?.value;
   const results =
     message !== undefined && 'message' in message ? message.fields.filter(({ name }) => name === 'results') : [];
   for (const { value } of results) {
@@ -299,6 +311,9 @@ async function checkDuplicates(harness: Harness, ann: ScriptedPeer, other: Scrip
 }
 
 async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void> {
+  const start = ann.received.length;
+  ann.send(searchRequest('Ann', 2, ['list']));
+  await harness.expect('Q1', 'a reply to the search for "list"', () => ann.packetsOf('searchReply', start)[0]);
   const mark = ann.received.length;
   ann.send(searchRequest('Ann', 2, ['LIST']));
   ann.send(searchRequest('Ann', 2, ['read*list']));
@@ -308,13 +323,9 @@ async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void>
   if (hits() > 1) throw new ViolationError('Q1', 'no reply to the search for "LIST"');
 }
 
-const searchResultsCheck: Check = {
+const originBudgetCheck: Check = {
   requirements: {
     Q3: 'A node must decrement the budget of its own searches too. For example, a budget of 5 leaves 4 for its neighbors.',
-    Q5: 'A node must count a search result as a full match if the replying node has every chunk of the file.',
-    Q7: 'A node must print each match once per replying node, and print SEARCH FINISHED only once.',
-    O16: 'A node must print a FOUND line for each search result.',
-    O17: 'A node must print SEARCH FINISHED when a search completes.',
   },
   needsSockets: true,
   async run(harness) {
@@ -326,38 +337,87 @@ const searchResultsCheck: Check = {
       peers,
       harness.deadlines.course.decrementsAtOrigin ? ['1, 1, 2'] : ['1, 1, 2', '1, 2, 2'],
     );
-    harness.markPassed('Q3');
-    await checkFoundLines(harness);
   },
 };
 
-async function checkFoundLines(harness: Harness): Promise<void> {
-  const [ann, bob, cat] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-  const sendReply = (from: ScriptedPeer, name: string, map: readonly number[], file = UNALIGNED_FILE, count = 3) =>
-    from.send(searchReply(name, harness.name, 9, [searchResult('reading-list.txt', file.metahash, map, count)]));
-  sendReply(ann, 'Ann', [1, 2, 3]);
-  sendReply(cat, 'Cat', [1], ALIGNED_FILE, 2);
-  sendReply(ann, 'Ann', [1, 2, 3]);
-  await expectLine(
-    harness,
-    'O16',
-    `FOUND match reading-list.txt at Ann metafile=${UNALIGNED_FILE.metahashHex} chunks=1,2,3`,
-  );
-  await harness.wait(SETTLE_TIME_MS);
-  const finished = () => countLines(harness, /^SEARCH FINISHED\s*$/);
-  if (finished() > 0) throw new ViolationError('Q5', 'the search to continue after only one full match');
-  sendReply(bob, 'Bob', [1, 2, 3]);
-  await expectLine(harness, 'O17', 'SEARCH FINISHED');
-  harness.markPassed('Q5');
-  sendReply(bob, 'Bob', [1, 2, 3]);
-  await harness.wait(SETTLE_TIME_MS);
-  const times = countLines(harness, /^FOUND match reading-list\.txt at Ann/);
-  if (times > 1 || finished() > 1)
-    throw new ViolationError(
-      'Q7',
-      'each FOUND line once and SEARCH FINISHED once',
-      `FOUND lines: ${times}, SEARCH FINISHED lines: ${finished()}`,
+/**
+ * Checks the output of a search. The two matches are different files on different nodes, so the search finishes
+ * regardless of how the node counts full matches (Q5).
+ */
+const searchOutputCheck: Check = {
+  requirements: {
+    Q7: 'A node must print each match once per replying node, and print SEARCH FINISHED only once.',
+    O16: 'A node must print a FOUND line for each search result.',
+    O17: 'A node must print SEARCH FINISHED when a search completes.',
+  },
+  needsSockets: true,
+  async run(harness) {
+    await startSearch(harness);
+    for (let i = 0; i < 2; i++) sendMatch(harness, 'Ann', UNALIGNED_FILE);
+    await expectLine(
+      harness,
+      'O16',
+      `FOUND match reading-list.txt at Ann metafile=${UNALIGNED_FILE.metahashHex} chunks=1,2,3`,
     );
+    sendMatch(harness, 'Bob', ALIGNED_FILE);
+    await expectLine(harness, 'O17', 'SEARCH FINISHED');
+    sendMatch(harness, 'Bob', ALIGNED_FILE);
+    await harness.wait(SETTLE_TIME_MS);
+    const found = countLines(harness, /^FOUND match reading-list\.txt at Ann/);
+    const finished = countLines(harness, FINISHED_LINE);
+    if (found > 1 || finished > 1)
+      throw new ViolationError(
+        'Q7',
+        'each FOUND line once and SEARCH FINISHED once',
+        `FOUND lines: ${found}, SEARCH FINISHED lines: ${finished}`,
+      );
+  },
+};
+
+const fullMatchCheck: Check = {
+  requirements: {
+    Q5: 'A node must count a search result as a full match if the replying node has every chunk of the file.',
+  },
+  needsSockets: true,
+  async run(harness) {
+    const isFinished = () => countLines(harness, FINISHED_LINE) > 0;
+    await startSearch(harness);
+    sendMatch(harness, 'Ann', UNALIGNED_FILE);
+    sendMatch(harness, 'Cat', ALIGNED_FILE, 1);
+    sendMatch(harness, 'Ann', UNALIGNED_FILE);
+    await harness.wait(2 * SETTLE_TIME_MS);
+    if (isFinished()) throw new ViolationError('Q5', 'the search to continue after only one full match');
+    sendMatch(harness, 'Bob', UNALIGNED_FILE);
+    if (await harness.waitFor(isFinished)) return;
+    // A second file shows whether the node counts matches differently or never prints the line.
+    sendMatch(harness, 'Cat', ALIGNED_FILE);
+    if (!(await harness.waitFor(isFinished)))
+      throw new InconclusiveError('the node did not print SEARCH FINISHED (O17)');
+    throw timingViolation('Q5', 'the same file on two nodes to count as two full matches', harness.deadlines.reply);
+  },
+};
+
+const FINISHED_LINE = /^SEARCH FINISHED\s*$/;
+
+/** Starts a search for "list", and waits until the node has sent a request. */
+async function startSearch(harness: Harness): Promise<void> {
+  await harness.runClient({ keywords: 'list', budget: '5' });
+  const hasRequest = () => harness.peers.some((peer) => peer.packetsOf('searchRequest').length > 0);
+  if (!(await harness.waitFor(hasRequest)))
+    throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
+}
+
+/** Sends a search reply in which `origin` reports that it has the first `chunks` chunks of a file. */
+function sendMatch(
+  harness: Harness,
+  origin: 'Ann' | 'Bob' | 'Cat',
+  file: ChunkedFile,
+  chunks = file.hashes.length,
+): void {
+  const name = file === UNALIGNED_FILE ? 'reading-list.txt' : 'shopping-list.txt';
+  const map = Array.from({ length: chunks }, (_, i) => i + 1);
+  const peer = harness.peer(['Ann', 'Bob', 'Cat'].indexOf(origin));
+  peer.send(searchReply(origin, harness.name, 9, [searchResult(name, file.metahash, map, file.hashes.length)]));
 }
 
 /** Counts the output lines that match `pattern`. A line that the node both prints and logs counts only once. */
@@ -381,7 +441,8 @@ const expandingRingCheck: Check = {
     if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
       throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
-    const acceptable = harness.deadlines.course.decrementsAtOrigin ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
+    // Q3 covers whether the node subtracts its own hop.
+    const acceptable = ['1, 3, 7', '2, 4, 8'];
     if (!acceptable.includes(budgets().slice(0, 3).join(', ')))
       throw timingViolation(
         'Q4',
@@ -394,9 +455,12 @@ const expandingRingCheck: Check = {
 };
 
 export const FILE_CHECKS: readonly Check[] = [
+  corruptedDownloadCheck,
   downloadCheck,
   serveBlocksCheck,
   expandingRingCheck,
   searchResponseCheck,
-  searchResultsCheck,
+  originBudgetCheck,
+  searchOutputCheck,
+  fullMatchCheck,
 ];

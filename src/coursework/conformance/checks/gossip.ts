@@ -384,7 +384,7 @@ const idCollisionCheck: Check = {
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'the first text'));
     a.send(rumor('Ann', 1, 'another text'));
     await harness.sendAndAwaitAck(a, rumor('Ann', 2, 'the next rumor'));
-    requester.send(status([]));
+    requester.send(status([want('Ann', 1)]));
     const first = () => requester.rumors().find(({ id }) => id === 1);
     const original = rumor('Ann', 1, 'the first text');
     const received = await harness.expect('I6', ['rumor 1 sent to a peer that is missing it', original], first);

@@ -195,7 +195,8 @@ const antiEntropyReplyCheck: Check = {
     const { deadlines } = harness;
     if ((await harness.waitFor(() => only.statuses(mark)[0], deadlines.afterPeriods(1))) === undefined)
       throw new InconclusiveError('the node sent no anti-entropy Status');
-    only.send(status([]));
+    // The Status names the origin, because G9 and G16 cover omitted origins.
+    only.send(status([want('Ann', 1)]));
     await harness.expect(
       'A3',
       ['the rumor that the peer reported as missing', rumor('Ann', 1, 'hello')],

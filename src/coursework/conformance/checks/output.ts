@@ -2,7 +2,7 @@
 // of docs/reference/protocol.md).
 import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../core/protocol/packet.js';
 import { type Check, expectLine, expectLineAndPeers, type Harness, SyncedPeers } from '../harness/harness.js';
-import { InconclusiveError, ViolationError } from '../requirement.js';
+import { createFailedPrerequisiteError, InconclusiveError, ViolationError } from '../requirement.js';
 
 const rumorLinesCheck: Check = {
   requirements: {
@@ -15,7 +15,16 @@ const rumorLinesCheck: Check = {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O6', `RUMOR origin Ann from ${a.address} ID 1 contents hello Ann`);
-    await expectLine(harness, 'O8', `PEERS ${[0, 1, 2].map((number) => harness.peer(number).address).join(',')}`);
+    // P2 covers the order of the peers.
+    const addresses = [0, 1, 2].map((number) => harness.peer(number).address);
+    const listsPeers = (line: string) => {
+      const listed = /PEERS (\S+)/.exec(line)?.[1]?.split(',') ?? [];
+      return addresses.every((address) => listed.includes(address));
+    };
+    await harness.expect('O8', `the line "PEERS ${addresses.join(',')}"`, () => harness.lines().some(listsPeers));
+    harness.markPassed('O8');
+    if (!(await harness.waitFor(() => harness.peers.some((peer) => peer.rumors().length > 0))))
+      throw createFailedPrerequisiteError('G3');
     const isSent = () => harness.lines().some((line) => /^MONGERING with \S+\s*$/.test(line));
     await harness.expect('O9', 'a "MONGERING with …" line', isSent);
     harness.markPassed('O9');

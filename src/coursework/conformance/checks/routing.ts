@@ -72,7 +72,7 @@ const routingTableCheck: Check = {
 };
 
 async function sendAnnRumor(harness: Harness, from: ScriptedPeer, id: number): Promise<void> {
-  await harness.sendAndAwaitAck(from, rumor('Ann', id, `text ${id}`));
+  await harness.announceRoute(from, rumor('Ann', id, `text ${id}`));
 }
 
 /**
@@ -129,9 +129,10 @@ export const HOP_LIMIT_CHECK: Check = {
     harness.markPassed('M3');
     if (isSent('for the node') || isSent('with hops left'))
       throw new ViolationError('M6', 'the node not to forward messages that are addressed to it');
-    const printed = () =>
-      ['for the node', 'with hops left'].every((text) => harness.lines().some((line) => line.includes(text)));
-    await harness.expect('M6', 'both private messages to be printed', printed);
+    const isPrinted = (text: string) => harness.lines().some((line) => line.includes(text));
+    if (!(await harness.waitFor(() => isPrinted('with hops left'))))
+      throw new InconclusiveError('the node does not print private messages (O13)');
+    await harness.expect('M6', 'the private message with hop limit 0 to be printed', () => isPrinted('for the node'));
   },
 };
 

@@ -30,6 +30,7 @@ import { findBuiltProgram } from '../../../testbed/supervisor/built-program.js';
 import { programFailedError } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { decode, encode, type WirePacket } from '../../../wire/codec.js';
+import { keepCourseFields } from '../../../wire/course-fields.js';
 import {
   createFailedPrerequisiteError,
   type Expectation,
@@ -306,6 +307,16 @@ export abstract class Harness {
   }
 
   /**
+   * Sends a rumor from `peer`, so that the node learns a route to the rumor's origin. The method waits for the
+   * acknowledgment but does not require it, because a node that violates G5 can still route packets.
+   */
+  async announceRoute(peer: ScriptedPeer, rumor: Rumor): Promise<void> {
+    const from = peer.received.length;
+    peer.send(rumor);
+    await this.waitFor(() => peer.statuses(from).some((each) => getNextId(each, rumor.origin) > rumor.id));
+  }
+
+  /**
    * Runs a client command to completion. A failure to publish a plain message is also recorded in `failures`, because
    * every client must support that command.
    *
@@ -417,9 +428,12 @@ export class ScriptedPeer {
     return this.received.slice(from).flatMap(({ packet }) => packet ?? []);
   }
 
-  /** Records and decodes a datagram from the node, and passes the packet to `onPacket`. */
+  /**
+   * Records and decodes a datagram from the node, and passes the packet to `onPacket`. Like a course node, the peer
+   * skips the fields that the course does not define.
+   */
   receive(bytes: Uint8Array): void {
-    const packet = decode(bytes, 'course');
+    const packet = decode(keepCourseFields(bytes), 'course');
     const decoded = typeof packet === 'string' ? undefined : isStatusPacket(packet) ? statusOf(packet) : packet;
     this.received.push({ bytes, packet: decoded });
     if (decoded === undefined) return;

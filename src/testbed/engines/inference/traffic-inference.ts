@@ -17,6 +17,7 @@ import {
 } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { decode, unbundle, type WirePacket } from '../../../wire/codec.js';
+import { keepCourseFields } from '../../../wire/course-fields.js';
 import { Reassembler } from '../../../wire/fragments.js';
 import { counterLabelOf } from '../../../wire/packet-counters.js';
 import { withoutStatusExtensions } from '../../../wire/status-message.js';
@@ -228,6 +229,8 @@ type Decoded = WirePacket | DropReason;
 export class TrafficDecoder implements DatagramObserver {
   /** Indexes of the nodes that have sent a Status in the reference dialect. */
   private readonly references = new Set<number>();
+  /** Indexes of the nodes that have announced capabilities, and therefore use Peerster's extension fields. */
+  private readonly extended = new Set<number>();
   private observers: readonly PacketObserver[] = [];
   private readonly sentFragments = new Reassembler<string>();
   private readonly arrivedFragments = new Reassembler<string>();
@@ -282,8 +285,9 @@ export class TrafficDecoder implements DatagramObserver {
   private read(from: number, bytes: Uint8Array): Decoded {
     if (bytes === this.lastBytes) return this.lastDecoded;
     const decoded = this.decode(from, bytes);
-    if (typeof decoded === 'object' && isStatusPacket(decoded) && statusOf(decoded).dialect === 'reference')
-      this.references.add(from);
+    const status = typeof decoded === 'object' && isStatusPacket(decoded) ? statusOf(decoded) : undefined;
+    if (status?.dialect === 'reference') this.references.add(from);
+    if (status?.capabilities) this.extended.add(from);
     this.lastBytes = bytes;
     this.lastDecoded = decoded;
     return decoded;
@@ -292,7 +296,13 @@ export class TrafficDecoder implements DatagramObserver {
   private decode(from: number, bytes: Uint8Array): Decoded {
     const dialect: Dialect = this.references.has(from) ? 'reference' : 'course';
     const decoded = decode(bytes, dialect);
-    if (typeof decoded === 'string' || decoded.kind !== 'private' || this.isNode(decoded.destination)) return decoded;
+    if (typeof decoded === 'string') {
+      // A node without capabilities may use the number of an extension field for its own purposes.
+      const course = this.extended.has(from) || decoded === 'oversize' ? bytes : keepCourseFields(bytes);
+      if (course === bytes) return decoded;
+      return course.length === 0 ? 'unknown-kind' : this.decode(from, course);
+    }
+    if (decoded.kind !== 'private' || this.isNode(decoded.destination)) return decoded;
     // Try the other dialect. A node that supports both dialects uses the dialect of the next hop, and the packet does
     // not indicate which one that is.
     const other = decode(bytes, dialect === 'course' ? 'reference' : 'course');
