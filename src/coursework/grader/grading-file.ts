@@ -103,7 +103,8 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
 }
 
 /**
- * Returns the YAML of the default grading file. All 100 points are for networks.
+ * Returns the YAML of the default grading file. The file is worth 100 points. From homework 2 onward, half of the
+ * points are for the features that follow gossip.
  *
  * The 2019 networks have a longer timeout because 2019 nodes wait ten times as long as 2018 nodes. The workload
  * includes one non-ASCII message and one long message that still fits in the receive buffer of every known node of the
@@ -111,8 +112,12 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
  */
 export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
   const { usesPeersterProtocol: isOurs, times } = COURSES_BY_YEAR[year];
-  const hasDownloads = !isOurs && homework > 1;
-  const gossipPoints = hasDownloads ? 50 : 100;
+  const gossipPoints = homework > 1 ? 50 : 100;
+  const features = isOurs
+    ? `conformance: true${FEATURE_POINTS_YAML[homework] ?? ''}`
+    : homework > 1
+      ? DOWNLOAD_NETWORKS_YAML
+      : '';
   const common = `
       profile: ${year}
       nodes: 10
@@ -136,9 +141,19 @@ networks:
     network:${common}
       topology: regular:3
       timeline: { at: 1 s, partition: [[n1, n2, n3, n4, n5], "*"], for: 3 s }
-${isOurs ? 'conformance: true' : hasDownloads ? DOWNLOAD_NETWORKS_YAML : ''}
+${features}
 `;
 }
+
+/**
+ * Points for the features of the 2018 and 2019 courses, by homework: routing private messages (M1), route rumors (R2),
+ * sharing (F2), downloading (F10), answering searches (Q2) and starting searches (Q4). Each requirement is the first
+ * one that its check tests, so a node without the feature fails the requirement instead of leaving it untested.
+ */
+const FEATURE_POINTS_YAML: Readonly<Record<number, string>> = {
+  2: '\nrequirements: { M1: 15, R2: 5, F2: 10, F10: 20 }',
+  3: '\nrequirements: { M1: 10, R2: 5, F2: 5, F10: 10, Q2: 10, Q4: 10 }',
+};
 
 const FILE_SHARING_NETWORK_YAML = `
     network:
@@ -364,7 +379,8 @@ const fields = record('a grading file', {
   },
   networks: {
     shape: networks,
-    description: 'Networks in which to run each submission (default: the networks of the default grading file).',
+    description:
+      'Networks in which to run each submission (default: the networks and the requirement points of the default grading file).',
   },
   conformance: {
     shape: conformance,
@@ -418,7 +434,10 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
   const later = GUIDE_CHAPTERS.flatMap((chapter) => (chapter.homework > homework ? chapter.requirements : []));
   const assigned = REQUIREMENTS.filter((requirement) => !later.includes(requirement));
 
-  const requirements = new Map<Requirement, number>();
+  const defaults = isDefault
+    ? parseGradingFile(defaultGradingFile(year, homework), 'the default grading', () => '')
+    : undefined;
+  const requirements = new Map<Requirement, number>(defaults?.requirements);
   for (const [name, amount = 0] of Object.entries(listed)) {
     const sharing = selectRequirements(name).filter(
       (each) => each === name || (requiredIds.has(each) && assigned.includes(each) && !(each in listed)),
@@ -428,7 +447,8 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
         listed,
         `section ${name} has no requirements left to grade in this year and homework; remove it`,
       );
-    for (const requirement of sharing) requirements.set(requirement, amount / sharing.length);
+    for (const requirement of sharing)
+      requirements.set(requirement, (requirements.get(requirement) ?? 0) + amount / sharing.length);
   }
 
   const { conformance: feedback = isDefault && usesPeersterProtocol } = parsed;
@@ -436,8 +456,7 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
   const graded = {
     name: parsed.name ?? 'Grades',
     year: year ?? (isDefault ? 2018 : undefined),
-    networks:
-      parsed.networks ?? parseGradingFile(defaultGradingFile(year, homework), 'the default grading', () => '').networks,
+    networks: parsed.networks ?? defaults?.networks ?? [],
     checks: REQUIREMENTS.filter((requirement) => selected.includes(requirement) || requirements.has(requirement)),
     requirements,
     waived: new Set(parsed.waive?.flatMap(selectRequirements)),

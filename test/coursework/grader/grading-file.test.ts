@@ -228,13 +228,22 @@ test('a grading file\'s "homework" key excludes the requirements of later assign
 });
 
 test('a grading file checks the requirements with points even if it turns off feedback', () => {
-  expect(grading('conformance: false').checks).toEqual([]);
-  expect(grading('conformance: false\nrequirements: { O8: 1 }').checks).toEqual(['O8']);
+  expect(grading('homework: 1\nconformance: false').checks).toEqual([]);
+  expect(grading('homework: 1\nconformance: false\nrequirements: { O8: 1 }').checks).toEqual(['O8']);
 });
 
 test("a section's points go to O4 in 2019 but not in 2018", () => {
   const hasO4 = (year: number) => grading(`profile: ${year}\nrequirements: { O: 10 }`).requirements.has('O4');
   expect([hasO4(2018), hasO4(2019)]).toEqual([false, true]);
+});
+
+test.each([
+  [1, []],
+  [2, ['M1', 'R2', 'F2', 'F10']],
+  [3, ['M1', 'R2', 'F2', 'F10', 'Q2', 'Q4']],
+])('the default grading of homework %i awards points for its features', (homework, expected) => {
+  const { requirements, maxPoints } = grading(`homework: ${homework}`);
+  expect([[...requirements.keys()], maxPoints]).toEqual([expected, 100]);
 });
 
 test('the 2021 course profile adds file-sharing scenarios to the grading from homework 2 onward', () => {
