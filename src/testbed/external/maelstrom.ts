@@ -378,6 +378,11 @@ export class BroadcastSet extends SelfReportedState {
    * `read` reply must include the number.
    */
   private readonly dueTimes = new Map<number, number>();
+  /**
+   * Numbers that a `read` reply omitted shortly after they arrived. The request may have overtaken the datagram, so the
+   * arrival is kept until another datagram contains the number or `STORE_GRACE_MS` has passed.
+   */
+  private readonly doubtful = new Set<number>();
 
   /**
    * Registers a message published at this node, and returns its ID and the number that represents it. As in Maelstrom,
@@ -393,7 +398,7 @@ export class BroadcastSet extends SelfReportedState {
   override addDatagram(message: Uint8Array, from: number, at: number): void {
     super.addDatagram(message, from, at);
     for (const number of findBroadcastNumbers(message))
-      if (!this.arrivals.has(number) && this.context.table.find(number) !== undefined)
+      if ((this.doubtful.delete(number) || !this.arrivals.has(number)) && this.context.table.find(number) !== undefined)
         this.arrivals.set(number, { from, at });
   }
 
@@ -410,8 +415,12 @@ export class BroadcastSet extends SelfReportedState {
   addReadReply(messages: readonly unknown[], askedAt: number, now: number): void {
     const reply = new Set(messages);
     for (const number of reply) this.addReturned(number, now);
-    for (const [number, { from, at }] of this.arrivals)
-      if (from >= 0 && at < askedAt && !reply.has(number)) this.arrivals.delete(number);
+    this.doubtful.clear();
+    for (const [number, { from, at }] of this.arrivals) {
+      if (from < 0 || at >= askedAt || reply.has(number)) continue;
+      if (askedAt - at > STORE_GRACE_MS) this.arrivals.delete(number);
+      else this.doubtful.add(number);
+    }
     for (const [number, due] of this.dueTimes) {
       if (due > askedAt || reply.has(number)) continue;
       throw new MessageError(

@@ -187,6 +187,15 @@ describe('BroadcastSet', () => {
     expect(accepted).toEqual(['1 of n2 "a" at 120 from 2']);
   });
 
+  test('BroadcastSet keeps the sender of a value if a read request overtakes the datagram', () => {
+    const { set, numbers, accepted } = setOf(['n2', 'a']);
+    set.addDatagram(Buffer.from('{"body":{"value":0}}x'), N2, 100);
+    set.addReadReply([], 101, 110);
+    set.addDatagram(Buffer.from('{"body":{"type":"ping"}}x'), N3, 120);
+    set.addReadReply(numbers, 150, 160);
+    expect(accepted).toEqual(['1 of n2 "a" at 100 from 2']);
+  });
+
   test('BroadcastSet attributes a delivery to the most recent sender if no datagram contained the broadcast value', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
