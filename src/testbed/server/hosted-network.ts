@@ -287,6 +287,11 @@ class TimedFaults {
     return this.faults.list().filter(({ isBase }) => !isBase);
   }
 
+  /** Returns the faults that belong to the network's initial link configuration. */
+  listBaseline(): readonly ActiveFault[] {
+    return this.faults.list().filter(({ isBase }) => isBase);
+  }
+
   /** Returns the time until a fault expires, in milliseconds, or undefined if the fault has no duration. */
   remainingMs(id: string): number | undefined {
     const expiry = this.expiries.get(id);

@@ -27,6 +27,7 @@ import type { TimedCommand } from '../runner/timeline-executor.js';
 import { type FaultTargets, noteIneffectiveFaults } from '../scenario/checks/ineffective-faults.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
+import { faultsOfLink } from '../scenario/faults/per-link-behavior.js';
 import { isFullyConnected } from '../scenario/membership.js';
 import { collectScenarioNotes } from '../scenario/strategy.js';
 import type { TimelineAction, TimelineEntry } from '../scenario/timeline/timeline-entry.js';
@@ -149,8 +150,10 @@ function queryMethods(networks: NetworkRegistry, find: FindNetwork) {
 const MAX_LISTED = { nodes: 1_000, links: 10_000 };
 
 const getNetwork: NetworkHandler<'getNetwork'> = (hosted) => {
+  const perLink = hosted.network.scenario.describedLinks.slice(0, MAX_LISTED.links).flatMap(faultsOfLink);
   return {
     network: toNetworkMessage(hosted),
+    baseline: [...hosted.faults.listBaseline(), ...perLink].map((fault) => toFaultMessage('', fault)),
     faults: hosted.faults.list().map((fault) => describeFault(hosted, fault)),
     nodes: listNodes(hosted, { pageSize: MAX_LISTED.nodes, pageToken: '' }).nodes,
     links: listLinks(hosted, { pageSize: MAX_LISTED.links, pageToken: '' }).links,
