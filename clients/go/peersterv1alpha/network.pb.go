@@ -3130,7 +3130,11 @@ type GetNetworkResponse struct {
 	// The faults that are currently active.
 	Faults []*Fault `protobuf:"bytes,4,rep,name=faults,proto3" json:"faults,omitempty"`
 	// The network-wide protocol settings. Individual nodes can override these values.
-	Settings      []*peersterv1.Setting `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty"`
+	Settings []*peersterv1.Setting `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty"`
+	// The link properties that the network was created with, such as packet loss and delay, in the form of faults without
+	// IDs. They cannot be healed, and active faults apply in addition to them. Properties of individual links are
+	// included for the first 10,000 links that have any.
+	Baseline      []*Fault `protobuf:"bytes,6,rep,name=baseline,proto3" json:"baseline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3196,6 +3200,13 @@ func (x *GetNetworkResponse) GetFaults() []*Fault {
 func (x *GetNetworkResponse) GetSettings() []*peersterv1.Setting {
 	if x != nil {
 		return x.Settings
+	}
+	return nil
+}
+
+func (x *GetNetworkResponse) GetBaseline() []*Fault {
+	if x != nil {
+		return x.Baseline
 	}
 	return nil
 }
@@ -9667,13 +9678,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\bnetworks\x18\x01 \x03(\v2\x19.peerster.v1alpha.NetworkR\bnetworks\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"-\n" +
 	"\x11GetNetworkRequest\x12\x18\n" +
-	"\anetwork\x18\x01 \x01(\tR\anetwork\"\x96\x02\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\"\xcb\x02\n" +
 	"\x12GetNetworkResponse\x123\n" +
 	"\anetwork\x18\x01 \x01(\v2\x19.peerster.v1alpha.NetworkR\anetwork\x123\n" +
 	"\x05nodes\x18\x02 \x03(\v2\x1d.peerster.v1alpha.NetworkNodeR\x05nodes\x123\n" +
 	"\x05links\x18\x03 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\x12/\n" +
 	"\x06faults\x18\x04 \x03(\v2\x17.peerster.v1alpha.FaultR\x06faults\x120\n" +
-	"\bsettings\x18\x05 \x03(\v2\x14.peerster.v1.SettingR\bsettings\"0\n" +
+	"\bsettings\x18\x05 \x03(\v2\x14.peerster.v1.SettingR\bsettings\x123\n" +
+	"\bbaseline\x18\x06 \x03(\v2\x17.peerster.v1alpha.FaultR\bbaseline\"0\n" +
 	"\x14DeleteNetworkRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\"\x17\n" +
 	"\x15DeleteNetworkResponse\"h\n" +
@@ -10427,183 +10439,184 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
 	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
 	132, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	11,  // 51: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 52: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	26,  // 53: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	11,  // 54: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	13,  // 55: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 56: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 57: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 58: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	11,  // 59: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	13,  // 60: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 61: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 62: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	12,  // 63: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	23,  // 64: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	23,  // 65: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	13,  // 66: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 67: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	130, // 68: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	23,  // 69: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	66,  // 70: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	13,  // 71: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	67,  // 72: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	13,  // 73: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 74: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	26,  // 75: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	13,  // 76: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 77: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	12,  // 78: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	65,  // 79: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	68,  // 80: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	130, // 81: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	130, // 82: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	130, // 83: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	13,  // 84: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	133, // 85: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	85,  // 86: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	73,  // 87: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	74,  // 88: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	75,  // 89: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	130, // 90: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	130, // 91: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	130, // 92: peerster.v1alpha.PollEventLoopRequest.deadline:type_name -> google.protobuf.Duration
-	130, // 93: peerster.v1alpha.PollEventLoopResponse.time:type_name -> google.protobuf.Duration
-	80,  // 94: peerster.v1alpha.PollEventLoopResponse.event:type_name -> peerster.v1alpha.ApplicationEvent
-	7,   // 95: peerster.v1alpha.ApplicationEvent.lifecycle:type_name -> peerster.v1alpha.ApplicationLifecycle
-	134, // 96: peerster.v1alpha.ApplicationEvent.message:type_name -> peerster.v1.NodeMessage
-	135, // 97: peerster.v1alpha.ApplicationEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	136, // 98: peerster.v1alpha.ApplicationEvent.member_change:type_name -> peerster.v1.MemberChange
-	130, // 99: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	130, // 100: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	133, // 101: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 102: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	137, // 103: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	85,  // 104: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	130, // 105: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	138, // 106: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	88,  // 107: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	96,  // 108: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	89,  // 109: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	130, // 110: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	91,  // 111: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	92,  // 112: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 113: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	93,  // 114: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	94,  // 115: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	139, // 116: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	90,  // 117: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	140, // 118: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	141, // 119: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	130, // 120: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	130, // 121: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	130, // 122: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	95,  // 123: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	97,  // 124: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	99,  // 125: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	100, // 126: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	8,   // 127: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	12,  // 128: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	103, // 129: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	101, // 130: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	104, // 131: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 132: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	12,  // 133: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	130, // 134: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	130, // 135: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	105, // 136: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	105, // 137: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	110, // 138: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	130, // 139: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	130, // 140: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	119, // 141: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	115, // 142: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	9,   // 143: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	116, // 144: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	129, // 145: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	130, // 146: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	118, // 147: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	117, // 148: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	130, // 149: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	130, // 150: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 151: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	130, // 152: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	121, // 153: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	95,  // 154: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	130, // 155: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	120, // 156: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	130, // 157: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	130, // 158: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	124, // 159: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	30,  // 160: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	68,  // 161: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	130, // 162: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	30,  // 163: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	33,  // 164: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	35,  // 165: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	37,  // 166: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	39,  // 167: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	41,  // 168: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	43,  // 169: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	45,  // 170: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	47,  // 171: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	49,  // 172: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	51,  // 173: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	53,  // 174: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	55,  // 175: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	57,  // 176: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	59,  // 177: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	61,  // 178: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	63,  // 179: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	69,  // 180: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	71,  // 181: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	76,  // 182: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	78,  // 183: peerster.v1alpha.NetworkService.PollEventLoop:input_type -> peerster.v1alpha.PollEventLoopRequest
-	81,  // 184: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	83,  // 185: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	86,  // 186: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	98,  // 187: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	106, // 188: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	108, // 189: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	111, // 190: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	113, // 191: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	122, // 192: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	32,  // 193: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	34,  // 194: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	36,  // 195: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	38,  // 196: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	40,  // 197: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	42,  // 198: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	44,  // 199: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	46,  // 200: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	48,  // 201: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	50,  // 202: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	52,  // 203: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	54,  // 204: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	56,  // 205: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	58,  // 206: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	60,  // 207: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	62,  // 208: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	64,  // 209: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	70,  // 210: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	72,  // 211: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	77,  // 212: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	79,  // 213: peerster.v1alpha.NetworkService.PollEventLoop:output_type -> peerster.v1alpha.PollEventLoopResponse
-	82,  // 214: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	84,  // 215: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	87,  // 216: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	102, // 217: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	107, // 218: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	109, // 219: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	112, // 220: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	114, // 221: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	123, // 222: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	193, // [193:223] is the sub-list for method output_type
-	163, // [163:193] is the sub-list for method input_type
-	163, // [163:163] is the sub-list for extension type_name
-	163, // [163:163] is the sub-list for extension extendee
-	0,   // [0:163] is the sub-list for field type_name
+	23,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	11,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	26,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	11,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 59: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
+	11,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	12,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	23,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	23,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	13,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 68: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
+	130, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	23,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	66,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	13,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	67,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	13,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	26,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	13,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	12,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	65,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	68,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	130, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	130, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	130, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	13,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	133, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	85,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	73,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	74,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	75,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	130, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	130, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	130, // 93: peerster.v1alpha.PollEventLoopRequest.deadline:type_name -> google.protobuf.Duration
+	130, // 94: peerster.v1alpha.PollEventLoopResponse.time:type_name -> google.protobuf.Duration
+	80,  // 95: peerster.v1alpha.PollEventLoopResponse.event:type_name -> peerster.v1alpha.ApplicationEvent
+	7,   // 96: peerster.v1alpha.ApplicationEvent.lifecycle:type_name -> peerster.v1alpha.ApplicationLifecycle
+	134, // 97: peerster.v1alpha.ApplicationEvent.message:type_name -> peerster.v1.NodeMessage
+	135, // 98: peerster.v1alpha.ApplicationEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	136, // 99: peerster.v1alpha.ApplicationEvent.member_change:type_name -> peerster.v1.MemberChange
+	130, // 100: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	130, // 101: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	133, // 102: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 103: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	137, // 104: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	85,  // 105: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	130, // 106: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	138, // 107: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	88,  // 108: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	96,  // 109: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	89,  // 110: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	130, // 111: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	91,  // 112: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	92,  // 113: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 114: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	93,  // 115: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	94,  // 116: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	139, // 117: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	90,  // 118: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	140, // 119: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	141, // 120: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	130, // 121: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	130, // 122: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	130, // 123: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	95,  // 124: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	97,  // 125: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	99,  // 126: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	100, // 127: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	8,   // 128: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	12,  // 129: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	103, // 130: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	101, // 131: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	104, // 132: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 133: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	12,  // 134: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	130, // 135: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	130, // 136: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	105, // 137: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	105, // 138: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	110, // 139: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	130, // 140: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	130, // 141: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	119, // 142: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	115, // 143: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 144: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	116, // 145: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	129, // 146: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	130, // 147: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	118, // 148: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	117, // 149: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	130, // 150: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	130, // 151: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 152: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	130, // 153: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	121, // 154: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	95,  // 155: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	130, // 156: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	120, // 157: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	130, // 158: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	130, // 159: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	124, // 160: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	30,  // 161: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	68,  // 162: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	130, // 163: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	30,  // 164: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	33,  // 165: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	35,  // 166: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	37,  // 167: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	39,  // 168: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	41,  // 169: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	43,  // 170: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	45,  // 171: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	47,  // 172: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	49,  // 173: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	51,  // 174: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	53,  // 175: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	55,  // 176: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	57,  // 177: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	59,  // 178: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	61,  // 179: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	63,  // 180: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	69,  // 181: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	71,  // 182: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	76,  // 183: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	78,  // 184: peerster.v1alpha.NetworkService.PollEventLoop:input_type -> peerster.v1alpha.PollEventLoopRequest
+	81,  // 185: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	83,  // 186: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	86,  // 187: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	98,  // 188: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	106, // 189: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	108, // 190: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	111, // 191: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	113, // 192: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	122, // 193: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	32,  // 194: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	34,  // 195: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	36,  // 196: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	38,  // 197: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	40,  // 198: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	42,  // 199: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	44,  // 200: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	46,  // 201: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	48,  // 202: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	50,  // 203: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	52,  // 204: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	54,  // 205: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	56,  // 206: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	58,  // 207: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	60,  // 208: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	62,  // 209: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	64,  // 210: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	70,  // 211: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	72,  // 212: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	77,  // 213: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	79,  // 214: peerster.v1alpha.NetworkService.PollEventLoop:output_type -> peerster.v1alpha.PollEventLoopResponse
+	82,  // 215: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	84,  // 216: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	87,  // 217: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	102, // 218: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	107, // 219: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	109, // 220: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	112, // 221: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	114, // 222: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	123, // 223: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	194, // [194:224] is the sub-list for method output_type
+	164, // [164:194] is the sub-list for method input_type
+	164, // [164:164] is the sub-list for extension type_name
+	164, // [164:164] is the sub-list for extension extendee
+	0,   // [0:164] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }

@@ -1409,6 +1409,12 @@ export interface GetNetworkResponse {
   faults: Fault[];
   /** The network-wide protocol settings. Individual nodes can override these values. */
   settings: Setting[];
+  /**
+   * The link properties that the network was created with, such as packet loss and delay, in the form of faults without
+   * IDs. They cannot be healed, and active faults apply in addition to them. Properties of individual links are
+   * included for the first 10,000 links that have any.
+   */
+  baseline: Fault[];
 }
 
 /** Request message for NetworkService.DeleteNetwork. */
@@ -6916,7 +6922,7 @@ export const GetNetworkRequest: MessageFns<GetNetworkRequest> = {
 };
 
 function createBaseGetNetworkResponse(): GetNetworkResponse {
-  return { network: undefined, nodes: [], links: [], faults: [], settings: [] };
+  return { network: undefined, nodes: [], links: [], faults: [], settings: [], baseline: [] };
 }
 
 export const GetNetworkResponse: MessageFns<GetNetworkResponse> = {
@@ -6935,6 +6941,9 @@ export const GetNetworkResponse: MessageFns<GetNetworkResponse> = {
     }
     for (const v of message.settings) {
       Setting.encode(v!, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.baseline) {
+      Fault.encode(v!, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -6992,6 +7001,14 @@ export const GetNetworkResponse: MessageFns<GetNetworkResponse> = {
             message.settings.push(Setting.decode(reader, reader.uint32()));
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.baseline.push(Fault.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7011,6 +7028,7 @@ export const GetNetworkResponse: MessageFns<GetNetworkResponse> = {
       links: globalThis.Array.isArray(object?.links) ? object.links.map((e: any) => NetworkLink.fromJSON(e)) : [],
       faults: globalThis.Array.isArray(object?.faults) ? object.faults.map((e: any) => Fault.fromJSON(e)) : [],
       settings: globalThis.Array.isArray(object?.settings) ? object.settings.map((e: any) => Setting.fromJSON(e)) : [],
+      baseline: globalThis.Array.isArray(object?.baseline) ? object.baseline.map((e: any) => Fault.fromJSON(e)) : [],
     };
   },
 
@@ -7031,6 +7049,9 @@ export const GetNetworkResponse: MessageFns<GetNetworkResponse> = {
     if (message.settings?.length) {
       obj.settings = message.settings.map((e) => Setting.toJSON(e));
     }
+    if (message.baseline?.length) {
+      obj.baseline = message.baseline.map((e) => Fault.toJSON(e));
+    }
     return obj;
   },
 
@@ -7046,6 +7067,7 @@ export const GetNetworkResponse: MessageFns<GetNetworkResponse> = {
     message.links = object.links?.map((e) => NetworkLink.fromPartial(e)) || [];
     message.faults = object.faults?.map((e) => Fault.fromPartial(e)) || [];
     message.settings = object.settings?.map((e) => Setting.fromPartial(e)) || [];
+    message.baseline = object.baseline?.map((e) => Fault.fromPartial(e)) || [];
     return message;
   },
 };

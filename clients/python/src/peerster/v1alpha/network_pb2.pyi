@@ -1679,6 +1679,7 @@ class GetNetworkResponse(google.protobuf.message.Message):
     LINKS_FIELD_NUMBER: builtins.int
     FAULTS_FIELD_NUMBER: builtins.int
     SETTINGS_FIELD_NUMBER: builtins.int
+    BASELINE_FIELD_NUMBER: builtins.int
     @property
     def network(self) -> global___Network:
         """A summary of the network's configuration and current state."""
@@ -1699,6 +1700,13 @@ class GetNetworkResponse(google.protobuf.message.Message):
     def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.Setting]:
         """The network-wide protocol settings. Individual nodes can override these values."""
 
+    @property
+    def baseline(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Fault]:
+        """The link properties that the network was created with, such as packet loss and delay, in the form of faults without
+        IDs. They cannot be healed, and active faults apply in addition to them. Properties of individual links are
+        included for the first 10,000 links that have any.
+        """
+
     def __init__(
         self,
         *,
@@ -1707,9 +1715,10 @@ class GetNetworkResponse(google.protobuf.message.Message):
         links: collections.abc.Iterable[global___NetworkLink] | None = ...,
         faults: collections.abc.Iterable[global___Fault] | None = ...,
         settings: collections.abc.Iterable[peerster.v1.node_pb2.Setting] | None = ...,
+        baseline: collections.abc.Iterable[global___Fault] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["network", b"network"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["faults", b"faults", "links", b"links", "network", b"network", "nodes", b"nodes", "settings", b"settings"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["baseline", b"baseline", "faults", b"faults", "links", b"links", "network", b"network", "nodes", b"nodes", "settings", b"settings"]) -> None: ...
 
 global___GetNetworkResponse = GetNetworkResponse
 
