@@ -133,6 +133,8 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
 
 /** Polling interval while no network is open or the server is unreachable, in milliseconds. */
 const POLL_INTERVAL_MS = 1_000;
+/** Timeout after which an unanswered poll marks the list of networks as out of date, in milliseconds. */
+const POLL_TIMEOUT_MS = 10_000;
 
 /** The connection state of the backend and, once connected, whether it is a standalone node or a network server. */
 type ServerState =
@@ -174,7 +176,10 @@ function useServer(api: Api): ReadonlySignal<ServerState> {
 
 async function fetchServerState(api: Api, signal: AbortSignal): Promise<ServerState> {
   try {
-    const networks = await readAll((page) => api.networks.listNetworks(page, { signal }), 'networks');
+    const networks = await readAll(
+      (page) => api.networks.listNetworks(page, { signal, timeoutMs: POLL_TIMEOUT_MS }),
+      'networks',
+    );
     return { kind: 'networks', networks };
   } catch (error) {
     return { kind: 'failed', reason: `${describeError(error)}${isPermanentError(error) ? '' : '. Retrying'}` };

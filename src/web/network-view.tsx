@@ -45,8 +45,13 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useTitle(lesson?.title ?? name);
   useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
   if (!session.isLoaded.value) return <ConnectionPlaceholder of={session.watcher} what="the network" />;
+  const isStale = session.watcher.state.value.kind !== 'live';
   return (
-    <div class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`} key={replacements.value}>
+    <div
+      class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`}
+      data-stale={isStale}
+      key={replacements.value}
+    >
       <ConnectionBanner of={session.watcher} />
       <div class="card stage">
         {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}

@@ -17,6 +17,7 @@ import {
   setLinkQuality,
   splitNodesInHalf,
 } from '../../src/web/network/commands.js';
+import { describeQuality } from '../../src/web/network/link-quality.js';
 import { findHighlights } from '../../src/web/network/missing-reasons.js';
 import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../src/web/network/model/network-model.js';
@@ -140,6 +141,15 @@ describe('readLinkQuality and findFaults', () => {
   });
 });
 
+test('describeQuality describes each direction of a one-way partition, in which names take precedence', () => {
+  const selection = { groups: [{ names: ['*'] }, { names: ['A'] }], oneWay: true };
+  const faults = [create(FaultSchema, { kind: CUT, selection })];
+  expect(describeQuality(faults, ['A', 'B'])).toBe(
+    'From A to B: 0% packet loss and 0 ms delay. From B to A: 100% packet loss and 0 ms delay.',
+  );
+  expect(describeQuality(faults, undefined)).toContain('Some links differ.');
+});
+
 test('findHighlights returns the nodes that are missing rumors and the links that prevent delivery', () => {
   const { nodes } = buildModel({ links: LINKS });
   const missing = [{ node: 'D', obstacles: [{ link: { a: 'B', b: 'C' } }] }];
@@ -173,12 +183,12 @@ describe('splitNodesInHalf', () => {
 
 describe('network commands', () => {
   /** Returns a fake session that records each API call in `calls` and increments the model's revision. */
-  function fakeSession(model: NetworkModel) {
+  function fakeSession(model: NetworkModel, response = {}) {
     const calls: [string, unknown][] = [];
     const call = (name: string) => (request: unknown) => {
       calls.push([name, request]);
       model.changes.revision++;
-      return Promise.resolve({});
+      return Promise.resolve(response);
     };
     const networks = new Proxy({}, { get: (_, name) => call(String(name)) });
     return {
@@ -202,6 +212,22 @@ describe('network commands', () => {
       ['addFaults', { network: 'net', faults: [added] }],
       ['healFaults', { network: 'net', ids: ['fault-0'] }],
     ]);
+  });
+
+  test('setLinkQuality reports the effective values, including the baseline and the faults that it keeps', async () => {
+    const uniform = { case: 'uniform', value: { min: { seconds: 1n }, max: { seconds: 3n } } } as const;
+    const model = buildModel({ links: LINKS, faults: [{ kind: { case: 'delay', value: { distribution: uniform } } }] });
+    model.baseline = [create(FaultSchema, { kind: { case: 'loss', value: 0.3 } })];
+    const { session, calls } = fakeSession(model);
+    await setLinkQuality(session, undefined, { loss: 0.1, delay: 5 });
+    expect(session.statusText.value).toBe('All links: 37% packet loss and 2005 ms mean delay.');
+    expect(calls.map(([name]) => name)).toEqual(['addFaults']);
+  });
+
+  test('setLinkQuality displays the notes about faults without effect', async () => {
+    const { session } = fakeSession(buildModel({ links: LINKS }), { notes: ['the fault has no effect'] });
+    await setLinkQuality(session, ['A', 'D'], { loss: 0.1, delay: 0 });
+    expect(session.statusText.value).toBe('The fault has no effect.');
   });
 
   test("runCommand sets the status text only after the network model reflects the command's effect", async () => {

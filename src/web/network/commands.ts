@@ -1,17 +1,20 @@
 // User actions that modify a network: publishing rumors, controlling nodes, changing links and injecting faults. Most
 // actions go through `runCommand`, which waits for the model to reflect the change and then updates the status text.
 
-import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { create } from '@bufbuild/protobuf';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
+  type AddFaultsResponse,
   type Fault,
+  FaultSchema,
   type LinkSelection,
   NodeMemory,
   type NodeSelection,
 } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
-import { formatPercent } from '../../text/format.js';
 import { type Api } from '../api/api.js';
 import { wait } from '../ui/browser.js';
+import { asSentence } from '../ui/text.js';
 import {
   describeAddedNodes,
   describeDisconnect,
@@ -23,6 +26,7 @@ import {
   type ResultDescriber,
   type TopologyModel,
 } from './command-results.js';
+import { combineFaults, describeQuality, type LinkQuality, type LinkScope } from './link-quality.js';
 import { type NodeLifecycleState, parseLinkKey } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 
@@ -33,9 +37,13 @@ const MODEL_POLL_INTERVAL_MS = 20;
 /** The most recent command. A slow earlier command must not overwrite the status text of a later command. */
 let lastCommand: unknown;
 
+/** The part of a response that lists warnings about faults without effect. Only AddFaults returns such notes. */
+type CommandResponse = Partial<Pick<AddFaultsResponse, 'notes'>>;
+
 /**
  * Runs a command, waits until the model reflects the change or a timeout expires, and then sets the session's status
- * text to the result of `describe`.
+ * text to the result of `describe`. If the response has notes, they replace that result, which assumes that the
+ * command was effective.
  */
 export async function runCommand(
   session: NetworkSession,
@@ -47,11 +55,12 @@ export async function runCommand(
   const isApplied = (): boolean =>
     changes.revision !== revision && [...changes.faults].every((id) => faultsById.has(id));
   lastCommand = command;
-  await command();
+  const { notes = [] } = ((await command()) ?? {}) as CommandResponse;
   playback.goLive();
   for (let waited = 0; waited < MODEL_UPDATE_TIMEOUT_MS && !isApplied(); waited += MODEL_POLL_INTERVAL_MS)
     await wait(MODEL_POLL_INTERVAL_MS);
-  if (lastCommand === command) session.statusText.value = describe(session.model);
+  if (lastCommand === command)
+    session.statusText.value = notes.length > 0 ? notes.map(asSentence).join(' ') : describe(session.model);
 }
 
 /** Publishes a rumor from a node, then switches to live playback and displays the newest rumor. */
@@ -190,17 +199,6 @@ export function unlinkNodes(session: NetworkSession, a: string, b: string): Prom
   return runCommand(session, unlink, describeDisconnect(a, b, `${a} and ${b} are no longer neighbors.`));
 }
 
-/** The names of the two ends of a link, or undefined to select all links. */
-export type LinkScope = readonly [string, string] | undefined;
-
-/** Packet loss and delay that faults add to a link. */
-interface LinkQuality {
-  /** Probability that a packet is lost, from 0 to 1. */
-  readonly loss: number;
-  /** Additional delay for each packet, in milliseconds. */
-  readonly delay: number;
-}
-
 /**
  * Returns the active faults that target exactly the given link. If no link is given, returns the network-wide faults.
  */
@@ -209,28 +207,32 @@ export function findFaults({ changes, faultsById }: TopologyModel, between: Link
   return active.filter(({ selection }) => matchesScope(selection, between));
 }
 
-export function readLinkQuality(network: TopologyModel, between: LinkScope): LinkQuality {
-  let [loss, delay] = [0, 0];
-  for (const { kind } of findFaults(network, between)) {
-    if (kind.case === 'loss') loss = kind.value;
-    else if (kind.case === 'delay' && kind.value.distribution.case === 'constant')
-      delay = fromDuration(kind.value.distribution.value);
-  }
-  return { loss, delay };
+/** Returns the faults that the link form edits: independent packet loss and constant delay with exactly this scope. */
+function findEditableFaults(network: TopologyModel, between: LinkScope): readonly Fault[] {
+  return findFaults(network, between).filter(
+    ({ kind }) => kind.case === 'loss' || (kind.case === 'delay' && kind.value.distribution.case === 'constant'),
+  );
 }
 
-/** Replaces the loss and delay faults of one link or of all links. */
+/** Returns the packet loss and delay that `setLinkQuality` would replace. */
+export function readLinkQuality(network: TopologyModel, between: LinkScope): LinkQuality {
+  return combineFaults(findEditableFaults(network, between));
+}
+
+/** Replaces the packet loss and constant delay that faults add to one link or to all links. */
 export function setLinkQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
-  const ids = findFaults(model, between).flatMap(({ id, kind }) =>
-    kind.case === 'loss' || kind.case === 'delay' ? [id] : [],
-  );
+  const ids = findEditableFaults(model, between).map(({ id }) => id);
   const faults = toFaults(quality).map((kind) => ({ kind, selection: toSelection(between) }));
-  const replace = async (): Promise<void> => {
-    if (faults.length > 0) await api.networks.addFaults({ network, faults });
+  // The result is computed in advance, because the model may receive the new faults before the old faults have healed.
+  const kept = model.faultsIn(model.changes).filter(({ id }) => !ids.includes(id));
+  const result = describeQuality([...kept, ...faults.map((fault) => create(FaultSchema, fault))], between);
+  const replace = async (): Promise<CommandResponse> => {
+    const response = faults.length > 0 ? await api.networks.addFaults({ network, faults }) : {};
     if (ids.length > 0) await api.networks.healFaults({ network, ids });
+    return response;
   };
-  return runCommand(session, replace, () => describeQuality(quality, between));
+  return runCommand(session, replace, () => result);
 }
 
 /** Injects a link failure that drops all packets between two nodes. The nodes remain neighbors. */
@@ -255,14 +257,6 @@ function toFaults({ loss, delay }: LinkQuality) {
     ...(loss === 0 ? [] : [{ case: 'loss' as const, value: loss }]),
     ...(delay === 0 ? [] : [{ case: 'delay' as const, value: constant }]),
   ];
-}
-
-function describeQuality({ loss, delay }: LinkQuality, between: LinkScope): string {
-  const where = between === undefined ? 'on all links' : `between ${between.join(' and ')}`;
-  const lost = `Packet loss ${where} is now ${formatPercent(loss)}. Nodes retransmit lost messages, so delivery takes longer.`;
-  const late = `Packets ${where} are delayed by an extra ${delay} ms.`;
-  if (loss === 0 && delay === 0) return `Packet loss and delay ${where} are back to their initial values.`;
-  return [...(loss === 0 ? [] : [lost]), ...(delay === 0 ? [] : [late])].join(' ');
 }
 
 function toSelection(between: LinkScope) {

@@ -37,7 +37,7 @@ export function NetworkList({ api, networks, failure }: NetworkListProps) {
         </Callout>
       )}
       <div ref={drop.ref} class={`network-list ${drop.isOver.value ? 'over' : ''}`}>
-        <div class="card">
+        <div class="card" data-stale={failure !== undefined}>
           {present.length === 0 ? (
             <EmptyState
               icon={Waypoints}

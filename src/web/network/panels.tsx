@@ -171,7 +171,7 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
           Partition the network
         </CommandButton>
       </div>
-      <h3>All links</h3>
+      <h3>Packet loss and delay</h3>
       <LinkQualityForm session={session} between={undefined} />
     </Card>
   );

@@ -13,7 +13,6 @@ import {
   cutLink,
   findCuts,
   healFaults,
-  type LinkScope,
   linkNodes,
   NODE_COMMANDS,
   readLinkQuality,
@@ -21,6 +20,7 @@ import {
   setLinkQuality,
   unlinkNodes,
 } from './commands.js';
+import { describeQuality, type LinkScope } from './link-quality.js';
 import type { NodeLifecycleState } from './model/changes.js';
 import { linkKey, neighborsOf, parseLinkKey } from './model/changes.js';
 import { type NetworkSession } from './session.js';
@@ -285,37 +285,45 @@ interface QualityFormProps {
 }
 
 /**
- * Form that sets the packet loss and delay of one link or of all links. Typed values are kept until they have been
- * applied.
+ * Displays the effective packet loss and delay of one link or of all links, and a form that adds to them. Typed values
+ * are kept until they have been applied.
  */
 export function LinkQualityForm({ session, between }: QualityFormProps) {
   const typed = useSignal<{ readonly loss?: string; readonly delay?: string }>({});
-  const now = readLinkQuality(session.model, between);
+  const { model } = session;
+  const now = readLinkQuality(model, between);
   const { loss = String(Number((now.loss * 100).toPrecision(12))), delay = String(now.delay) } = typed.value;
   const set = async (): Promise<void> => {
     await setLinkQuality(session, between, { loss: Number(loss) / 100, delay: Number(delay) });
     typed.value = {};
   };
   return (
-    <CommandForm class="fields" label="Apply" onCommand={set}>
-      <NumberField
-        label="Packet loss (%)"
-        value={loss}
-        min={0}
-        max={100}
-        step="any"
-        required
-        onValue={(text) => (typed.value = { ...typed.value, loss: text })}
-      />
-      <NumberField
-        label="Delay (ms)"
-        value={delay}
-        min={0}
-        max={60_000}
-        required
-        onValue={(text) => (typed.value = { ...typed.value, delay: text })}
-      />
-    </CommandForm>
+    <>
+      <p>{describeQuality(model.faultsIn(model.displayedTopology), between)}</p>
+      {model.baseline.length > 0 && (
+        <p class="quiet">These totals combine the network's link settings with all faults.</p>
+      )}
+      <CommandForm class="fields" label="Apply" onCommand={set}>
+        <NumberField
+          label="Extra loss (%)"
+          value={loss}
+          min={0}
+          max={100}
+          step="any"
+          required
+          onValue={(text) => (typed.value = { ...typed.value, loss: text })}
+        />
+        <NumberField
+          label="Extra delay (ms)"
+          value={delay}
+          min={0}
+          max={60_000}
+          step="any"
+          required
+          onValue={(text) => (typed.value = { ...typed.value, delay: text })}
+        />
+      </CommandForm>
+    </>
   );
 }
 

@@ -44,7 +44,13 @@ export class NetworkSession {
     this.statusText = signal(statusText);
     this.isExplanationOpen = signal(showsExplanation);
     this.watcher = new NetworkWatcher(api, name, this.model, this.stop.signal, isPageVisible);
-    this.watcher.state.subscribe(({ kind }) => void (this.isLoaded.value ||= kind === 'live'));
+    let wasDisconnected = false;
+    this.watcher.state.subscribe(({ kind }) => {
+      // A result or an error from before a disconnect may no longer be true.
+      if (kind === 'live' && wasDisconnected) this.statusText.value = '';
+      wasDisconnected = kind !== 'live' && this.isLoaded.value;
+      this.isLoaded.value ||= kind === 'live';
+    });
     this.isLoaded.subscribe((isLoaded) => void (isLoaded && startsClock && this.startClock()));
     void this.watcher.run();
   }

@@ -12,7 +12,7 @@ import { ageOf, type Warning } from './status.js';
 export function NodeHeader({ session, status, warnings }: PanelProps & { readonly warnings: readonly Warning[] }) {
   const { info, scope } = status;
   const { cluster, gossipAddress, uiAddress, encrypted, startTime, strategy, version } = info;
-  const isLive = session.watcher.state.value.kind === 'live';
+  const isLive = !session.isStale;
   return (
     <div class="node-header">
       <div class="node-title">
@@ -40,7 +40,7 @@ export function NodeHeader({ session, status, warnings }: PanelProps & { readonl
           {encrypted ? <Lock /> : <LockOpen />} {encrypted ? 'On' : 'Off'}
         </Property>
         {strategy !== '' && <Property label="Strategy">{strategy}</Property>}
-        <Property label="Uptime">{formatDuration(ageOf(startTime, info))}</Property>
+        <Property label={isLive ? 'Uptime' : 'Last known uptime'}>{formatDuration(ageOf(startTime, info))}</Property>
         {version !== '' && <Property label="Version">{version}</Property>}
       </dl>
     </div>

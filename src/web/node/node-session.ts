@@ -1,9 +1,16 @@
 // The state behind an open node view, and the lookup that replaces addresses with node names.
 
 import type { Client } from '@connectrpc/connect';
-import { signal } from '@preact/signals';
+import { computed, signal } from '@preact/signals';
 import type { NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
-import { type Api, listAllLinks, type NodeRef } from '../api/api.js';
+import {
+  type Api,
+  type ConnectionState,
+  describeError,
+  listAllLinks,
+  type NodeRef,
+  noResponseError,
+} from '../api/api.js';
 import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, type FileSearch, Uploads } from './files.js';
@@ -15,6 +22,11 @@ export interface PanelProps {
   readonly session: NodeSession;
   readonly status: NodeStatus;
 }
+
+/** Time after which an unanswered status request marks the displayed data as stale, in milliseconds. */
+const STALE_AFTER_MS = 3_000;
+/** Time after which an unanswered status request is canceled so that polling can continue, in milliseconds. */
+const STATUS_TIMEOUT_MS = 30_000;
 
 /** An open node in the web UI, consisting of its inbox, its file transfers and the connection to the node. */
 export class NodeSession {
@@ -31,6 +43,15 @@ export class NodeSession {
   readonly isLoaded = signal(false);
   /** The latest snapshot of the node, or undefined until `refresh` has succeeded. */
   readonly status = signal<NodeStatus | undefined>(undefined);
+  /** Time at which `status` was received, in milliseconds since the Unix epoch. */
+  updatedAt = Date.now();
+  /** The reason why `status` is out of date, or an empty string if the last refresh succeeded. */
+  private readonly refreshFailure = signal('');
+  /** The state of the connection, which is `live` only if both the messages and the status are current. */
+  readonly state = computed((): ConnectionState => {
+    const [watch, reason] = [this.watcher.state.value, this.refreshFailure.value];
+    return watch.kind === 'live' && reason !== '' ? { kind: 'lost', reason } : watch;
+  });
   private readonly stop = new AbortController();
 
   constructor(
@@ -53,12 +74,33 @@ export class NodeSession {
     return this.status.value?.scope !== 'read';
   }
 
-  /** Takes a new snapshot of the node. */
+  /** Whether the displayed data may be out of date. */
+  get isStale(): boolean {
+    return this.state.value.kind !== 'live';
+  }
+
+  /** Takes a new snapshot of the node. Marks the previous snapshot as stale if the request fails or is slow. */
   async refresh(signal = this.stop.signal): Promise<void> {
-    const status = await readStatus(this.client, this.status.peek(), signal);
+    // A frozen node keeps its connections open, so only a timer can detect that it has stopped responding.
+    const timer = setTimeout(() => (this.refreshFailure.value = noResponseError().rawMessage), STALE_AFTER_MS);
+    const timeout = AbortSignal.timeout(STATUS_TIMEOUT_MS);
+    try {
+      this.setStatus(await readStatus(this.client, this.status.peek(), AbortSignal.any([signal, timeout])));
+    } catch (error) {
+      const failure = timeout.aborted ? noResponseError() : error;
+      this.refreshFailure.value = describeError(failure);
+      throw failure;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  private setStatus(status: NodeStatus): void {
     this.names.learn(status.peers);
     this.names.resolve([...status.peers.map(({ address }) => address), ...status.routes.map(({ nextHop }) => nextHop)]);
     this.status.value = status;
+    this.updatedAt = Date.now();
+    this.refreshFailure.value = '';
   }
 
   /** Loads the next page of older messages into a conversation. */

@@ -39,30 +39,28 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
   const tab = useTabInUrl(session);
   useUnreadTitle(session, status?.info.name);
   const hasNetworks = name !== undefined;
-  const { kind } = watcher.state.value;
+  const { kind } = session.state.value;
   const restart = hasNetworks && kind === 'lost' && <RestartButtons api={api} name={name} />;
-  if (status === undefined && error !== '' && kind === 'live')
+  if (status === undefined && error !== '' && watcher.state.value.kind === 'live')
     return <ErrorState title="Cannot load the node">{asSentence(error)}</ErrorState>;
   if (status === undefined || !session.isLoaded.value)
     return (
       <div class="node-placeholder">
-        <ConnectionPlaceholder of={watcher} what={name?.node ?? 'the node'} hasNetworks={hasNetworks} />
+        <ConnectionPlaceholder of={session} what={name?.node ?? 'the node'} hasNetworks={hasNetworks} />
         {restart}
       </div>
     );
   // The status of a node that does not respond is out of date, so its warnings may no longer apply.
   const warnings = kind === 'live' ? findWarnings(status, (address) => names.nameOf(address)) : [];
-  if (kind === 'live' && error !== '')
-    warnings.push({ tone: 'warn', title: 'This page is out of date.', advice: asSentence(error) });
   const tabs = listTabs({ session, status });
   // The URL may name a tab that this node does not have.
   if (!tabs.some(({ id }) => id === tab.value)) return <Redirect to={linkToTab(name, 'overview')} />;
   return (
-    <div class="node">
+    <div class="node" data-stale={session.isStale}>
       <NodeHeader session={session} status={status} warnings={warnings} />
       <Tabs label="Node" tabs={tabs} selected={tab}>
         <div class="node-warnings">
-          <ConnectionBanner of={watcher} hasNetworks={hasNetworks} />
+          <ConnectionBanner of={session} hasNetworks={hasNetworks} />
           {restart}
           {warnings.map((warning, index) => (
             <WarningCallout key={index} warning={warning} tab={tab} />
@@ -131,7 +129,7 @@ function Overview({ session, status, tab }: PanelProps & { readonly tab: Signal<
         {!hasMembers && vector}
       </SideColumn>
       <SideColumn label="Activity">
-        <TrafficCard status={status} />
+        <TrafficCard session={session} status={status} />
         {hasMembers && vector}
         <div class="card node-calls">
           <RecentCalls />

@@ -7,7 +7,7 @@ import { createScale } from '../ui/chart.js';
 import { Badge, Card } from '../ui/components.js';
 import { matchesFilter, SearchField, Table } from '../ui/controls.js';
 import { formatDuration, formatMessageId, shortenName } from '../ui/text.js';
-import { isVirtualAddress } from './node-session.js';
+import { isVirtualAddress, type PanelProps } from './node-session.js';
 import { type Counter, compareNames, type NodeStatus, ratesOf, type Sample } from './status.js';
 
 /** Minimum time span of a chart, in milliseconds. */
@@ -16,15 +16,15 @@ const MIN_SPAN_MS = 30_000;
 const CHART = { width: 240, height: 40 };
 
 /** Charts of the node's message and packet rates since the page was opened. */
-export function TrafficCard({ status: { samples, info } }: { readonly status: NodeStatus }) {
+export function TrafficCard({ session: { isStale }, status: { samples, info } }: PanelProps) {
   const span = Math.max(MIN_SPAN_MS, (samples.at(-1)?.uptime ?? 0) - (samples[0]?.uptime ?? 0));
   const isVirtual = isVirtualAddress(info.gossipAddress);
   const period = <span class="node-note">{`Last ${formatDuration(span)}${isVirtual ? ', virtual' : ''}`}</span>;
   return (
     <Card title="Traffic" icon={Activity} actions={period}>
-      <RateChart label="Messages" counter="messages" samples={samples} span={span} />
-      <RateChart label="Packets received" counter="packetsIn" samples={samples} span={span} />
-      <RateChart label="Packets sent" counter="packetsOut" samples={samples} span={span} />
+      <RateChart label="Messages" counter="messages" samples={samples} span={span} isStale={isStale} />
+      <RateChart label="Packets received" counter="packetsIn" samples={samples} span={span} isStale={isStale} />
+      <RateChart label="Packets sent" counter="packetsOut" samples={samples} span={span} isStale={isStale} />
       {info.backlogCount > 0 && (
         <p class="node-note">{`Backlog: ${formatCount(info.backlogCount, 'message')} that no reachable peer has`}</p>
       )}
@@ -39,9 +39,11 @@ interface RateChartProps {
   readonly samples: readonly Sample[];
   /** The time that the chart covers, in milliseconds. */
   readonly span: number;
+  /** Whether the samples are out of date, in which case the current rate is unknown. */
+  readonly isStale: boolean;
 }
 
-function RateChart({ label, counter, samples, span }: RateChartProps) {
+function RateChart({ label, counter, samples, span, isStale }: RateChartProps) {
   const { width, height } = CHART;
   const newest = samples.at(-1) as Sample;
   const rates = ratesOf(samples, counter);
@@ -53,7 +55,7 @@ function RateChart({ label, counter, samples, span }: RateChartProps) {
   return (
     <div class="rate">
       <span>{label}</span>
-      <b>{current === undefined ? '–' : formatRate(current)}</b>
+      <b>{current === undefined || isStale ? '–' : formatRate(current)}</b>
       <svg viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none" aria-hidden="true">
         <path class="rate-area" d={`${line}V${height}H${points[0]?.[0]}Z`} />
         <path class="rate-line" d={line} />

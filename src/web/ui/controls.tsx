@@ -1,14 +1,14 @@
 // Shared UI components: buttons and forms that run asynchronous commands, input fields, tables and the connection
 // banner.
 
-import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals';
+import { type ReadonlySignal, type Signal, signal, useSignal } from '@preact/signals';
 import { Check, Copy, type LucideIcon, Upload } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { type ConnectionState, describeError } from '../api/api.js';
+import { type ConnectionState, describeError, isConnectionError } from '../api/api.js';
 import { NETWORK_LIST_FRAGMENT } from '../route.js';
 import { Callout, ErrorState, LoadingState } from './components.js';
-import { asSentence } from './text.js';
+import { asSentence, formatAge } from './text.js';
 
 /** The state of an asynchronous user action. */
 interface Command {
@@ -19,10 +19,24 @@ interface Command {
   run(action: () => Promise<unknown>): Promise<boolean>;
 }
 
-/** Returns a `Command` with which a component can run actions and display their errors inline. */
+/** Number of times that a view has regained its connection. */
+const reconnections = signal(0);
+
+/**
+ * Returns a `Command` with which a component can run actions and display their errors inline. A connection error
+ * is cleared when the view reconnects.
+ */
 export function useCommand(): Command {
   const [isRunning, error] = [useSignal(false), useSignal('')];
   const command = useRef<Command | undefined>(undefined);
+  const hasConnectionError = useRef(false);
+  useEffect(
+    () =>
+      reconnections.subscribe(() => {
+        if (hasConnectionError.current) error.value = '';
+      }),
+    [error],
+  );
   command.current ??= {
     isRunning,
     error,
@@ -34,6 +48,7 @@ export function useCommand(): Command {
         await action();
         return true;
       } catch (failure) {
+        hasConnectionError.current = isConnectionError(failure);
         error.value = describeError(failure);
         return false;
       } finally {
@@ -425,22 +440,44 @@ export function FilePicker({ label, hint, onFiles, ...attributes }: FilePickerPr
 const BANNER_TONES = { connecting: 'info', replaced: 'info', lost: 'warn', ended: 'bad' } as const;
 
 interface ConnectionBannerProps {
-  readonly of: { readonly state: ReadonlySignal<ConnectionState> };
+  readonly of: DataSource;
   /** Whether to link to the network list. False for a standalone node. */
   readonly hasNetworks?: boolean;
 }
 
-/** Banner that is displayed while the UI is connecting, reconnecting or disconnected. */
-export function ConnectionBanner({ of: { state }, hasNetworks = true }: ConnectionBannerProps) {
-  const now = state.value;
+/** The source of a view's data. */
+interface DataSource {
+  readonly state: ReadonlySignal<ConnectionState>;
+  /** Time at which the data was last known to be current, in milliseconds since the Unix epoch. */
+  readonly updatedAt: number;
+}
+
+/** Banner that reports the age of the displayed data while the UI is connecting, reconnecting or disconnected. */
+export function ConnectionBanner({ of: source, hasNetworks = true }: ConnectionBannerProps) {
+  const now = source.state.value;
+  const isLive = now.kind === 'live';
+  useEffect(() => void (isLive && reconnections.value++), [isLive]);
   if (now.kind === 'live') return null;
   return (
     <div class="banner">
       <Callout tone={BANNER_TONES[now.kind]} role="status">
-        {describeState(now)} {now.kind === 'ended' && hasNetworks && <a href={NETWORK_LIST_FRAGMENT}>All networks</a>}
+        {describeState(now)} <DataAge of={source} />{' '}
+        {now.kind === 'ended' && hasNetworks && <a href={NETWORK_LIST_FRAGMENT}>All networks</a>}
       </Callout>
     </div>
   );
+}
+
+const AGE_REFRESH_INTERVAL_MS = 1_000;
+
+/** Displays the age of stale data. Screen readers do not announce each change of the age. */
+function DataAge({ of: source }: { readonly of: DataSource }) {
+  const now = useSignal(Date.now());
+  useEffect(() => {
+    const timer = setInterval(() => (now.value = Date.now()), AGE_REFRESH_INTERVAL_MS);
+    return () => clearInterval(timer);
+  }, [now]);
+  return <b aria-live="off">Showing the last known state, received {formatAge(now.value - source.updatedAt)}.</b>;
 }
 
 interface ConnectionPlaceholderProps extends ConnectionBannerProps {
@@ -465,6 +502,6 @@ export function ConnectionPlaceholder({ of: { state }, what, hasNetworks = true 
 }
 
 function describeState(state: ConnectionState): string {
-  if (state.kind === 'lost') return `Connection lost: ${state.reason}. Reconnecting; no updates will be lost.`;
+  if (state.kind === 'lost') return `Connection lost: ${state.reason}. Reconnecting…`;
   return state.kind === 'ended' ? `Disconnected: ${state.reason}.` : 'Connecting…';
 }

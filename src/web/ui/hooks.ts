@@ -44,7 +44,16 @@ export function usePoll<T>(request: (signal: AbortSignal) => Promise<T>, period:
     };
     refresh.current = () => void poll();
     void repeat(poll, period, stop.signal);
-    return () => stop.abort();
+    // Polling pauses while the tab is hidden, so the response is out of date when the tab becomes visible again.
+    let wasVisible = true;
+    const unsubscribe = isPageVisible.subscribe((isVisible) => {
+      if (isVisible && !wasVisible) void poll();
+      wasVisible = isVisible;
+    });
+    return () => {
+      unsubscribe();
+      stop.abort();
+    };
   }, [subject, period, response, error]);
   return { response, error, refresh: () => refresh.current() };
 }

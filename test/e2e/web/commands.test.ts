@@ -48,6 +48,7 @@ test('the Nodes panel controls nodes and links, describes the effect of each com
   const faults = page.getByRole('region', { name: 'Faults' });
   await faults.getByRole('button', { name: 'Heal' }).click();
   await faults.getByText('No active faults.').waitFor();
+  await faults.getByText('All links: 0% packet loss and 20 ms mean delay.').waitFor();
 
   // The second click of a double click is ignored, even if a different button has appeared under the pointer.
   await nodes.getByRole('button', { name: 'Add', exact: true }).dblclick();

@@ -162,9 +162,14 @@ test('the node view loads older messages on scroll and shows all messages again 
   pages.expected.push(/status of 503/);
   await callApi(server.url, 'NetworkService/CrashNodes', { network: 'pair', nodes: { names: ['n1'] } });
   await page.getByText('Connection lost').waitFor();
+  await page.getByText('Showing the last known state').waitFor();
+  await page.getByLabel('Message to everyone').fill('after');
+  await page.keyboard.press('Enter');
+  await page.locator('form .failure').waitFor();
   await page.getByRole('button', { name: 'Restart with saved state' }).click();
   await page.getByText('Connection lost').waitFor({ state: 'detached' });
-  await page.getByLabel('Message to everyone').fill('after');
+  await page.locator('form .failure').waitFor({ state: 'detached' });
+  await page.getByLabel('Message to everyone').focus();
   await page.keyboard.press('Enter');
   await page.locator('.message', { hasText: 'after' }).waitFor();
   const all = Array.from({ length: MESSAGES }, (_, index) => `number ${index + 1}`);

@@ -181,7 +181,7 @@ function bothMarks([first = [], second = []]: readonly NodePatterns[]): (name: s
  * Returns a function that maps a node name to the 1-based index of its group, or to 0 if no group matches. A node
  * belongs to the group that names it, or else to the first group with a matching pattern. The pattern `*` comes last.
  */
-function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number {
+export function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number {
   const numbers = new Map(
     groups.flatMap((patterns, at) => patterns.map((name) => [name, at + 1] as const)).toReversed(),
   );

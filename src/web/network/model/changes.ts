@@ -7,6 +7,7 @@
 
 import { lowerBound } from '../../../core/collections.js';
 import type { Fault, LinkSelection, NodeSelection } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import { groupNumbers } from '../../../testbed/scenario/faults/link-selector.js';
 import { matchesPatterns } from '../../../testbed/scenario/node-patterns.js';
 
 /**
@@ -276,9 +277,9 @@ export function faultyLinks({ nodes, faultsById }: FaultSources, { links, faults
 }
 
 /** Reports whether a fault affects the packets that `from` sends to `to`. */
-function affects({ selection }: Fault, from: string, to: string): boolean {
+export function affects({ selection }: Fault, from: string, to: string): boolean {
   if (selection === undefined) return true;
-  if (selection.groups.length > 0) return areInDifferentGroups(selection.groups, from, to);
+  if (selection.groups.length > 0) return crossesGroups(selection, from, to);
   return matchesDirection(selection, from, to) || (!selection.oneWay && matchesDirection(selection, to, from));
 }
 
@@ -286,9 +287,15 @@ function matchesDirection(selection: LinkSelection, from: string, to: string): b
   return isSelected(selection.senders, from) && isSelected(selection.receivers, to);
 }
 
-function areInDifferentGroups(groups: readonly NodeSelection[], from: string, to: string): boolean {
-  const [a, b] = [from, to].map((name) => groups.findIndex((group) => isSelected(group, name))) as [number, number];
-  return a >= 0 && b >= 0 && a !== b; // A node that belongs to no group is unaffected.
+/** Caches the function that maps a node name to its group number, for each selection with groups. */
+const groupLookups = new WeakMap<LinkSelection, (name: string) => number>();
+
+function crossesGroups(selection: LinkSelection, from: string, to: string): boolean {
+  const groupOf =
+    groupLookups.get(selection) ?? groupNumbers(selection.groups.map(({ all, names }) => (all ? ['*'] : names)));
+  groupLookups.set(selection, groupOf);
+  const [a, b] = [groupOf(from), groupOf(to)];
+  return a > 0 && b > 0 && (selection.oneWay ? a < b : a !== b); // A node that belongs to no group is unaffected.
 }
 
 /** Reports whether a selection includes a node. An undefined selection includes all nodes. */

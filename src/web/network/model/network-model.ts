@@ -89,6 +89,8 @@ export class NetworkModel {
   readonly info = signal<Network | undefined>(undefined);
   /** Descriptions of all known faults, including healed faults. */
   readonly faultsById = new Map<string, Fault>();
+  /** The link properties that the network was created with. Active faults apply in addition to them. */
+  baseline: readonly Fault[] = [];
   /** Incremented whenever nodes, links, faults or rumors change. */
   revision = 0;
   /** A throttled copy of `revision` that components subscribe to. Throttling keeps changing text readable. */
@@ -144,8 +146,14 @@ export class NetworkModel {
     return this.position.value.time;
   }
 
+  /** Returns the baseline followed by the faults that are active in a topology. */
+  faultsIn({ faults }: TopologySnapshot): readonly Fault[] {
+    return [...this.baseline, ...[...faults].flatMap((id) => this.faultsById.get(id) ?? [])];
+  }
+
   /** Stores a snapshot from the server. Events older than the snapshot may still be added afterward. */
-  setSnapshot({ network, nodes, links, faults }: GetNetworkResponse): void {
+  setSnapshot({ network, nodes, links, faults, baseline }: GetNetworkResponse): void {
+    this.baseline = baseline;
     if (network !== undefined) this.setInfo(network);
     const states: NodeLifecycleState[] = [];
     for (const { name, state } of nodes) states[this.nodes.intern(name)] = STATES[state];

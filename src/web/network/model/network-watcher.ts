@@ -60,6 +60,8 @@ export class NetworkWatcher {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
   /** Whether events arrive late, because the network produces them faster than the UI can read them. */
   readonly isBehind = signal(false);
+  /** Time of the server's last response to a poll, in milliseconds since the Unix epoch. */
+  updatedAt = Date.now();
   readonly members: MemberLoader;
   /** Network time of the newest event received since the last poll, in milliseconds. Infinity if there is none. */
   private receivedAt = Number.POSITIVE_INFINITY;
@@ -165,6 +167,7 @@ export class NetworkWatcher {
     await this.rumors.readAll();
     await model.enqueueUpdate(() => {
       model.isWatched = true;
+      this.updatedAt = Date.now();
       this.state.value = { kind: 'live' };
     });
     void this.members.readAll();
@@ -200,6 +203,7 @@ export class NetworkWatcher {
       try {
         const options = { signal: this.stop, timeoutMs: POLL_TIMEOUT_MS };
         const [info] = (await this.api.networks.listNetworks({ network: this.network }, options)).networks;
+        this.updatedAt = Date.now();
         // Discard the response if a command updated the network info while the request was in flight.
         if (info !== undefined && before === this.model.info.value) this.model.setInfo(info);
         this.updateLag(fromDuration(info?.time));
