@@ -39,6 +39,11 @@ test('sweep writes one row per run with its parameter values, outcome and failed
   expect(io.stdout).toContain(
     `${results()}/runs.csv: 8 runs, 4 failed; to reproduce the first failure, run: peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3\n`,
   );
+  const page = readFileSync(join(results(), 'sweep.html'), 'utf8');
+  expect(page).toContain(`<pre>peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3<`);
+  const columnCounts = page.match(/<thead>.*?<\/thead>/g)?.map((row) => row.split('<th ').length - 1) ?? [];
+  expect(columnCounts.length).toBeGreaterThan(1);
+  expect(Math.max(...columnCounts)).toBeLessThanOrEqual(11);
   expect(io.stdout).toMatch(/time to 100% +residue +packets per delivery/);
   const [head, ...rows] = table();
   expect(head).toBe(

@@ -11,6 +11,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, type Settings, type SettingValue, settings } from '../../core/protocol/settings.js';
 import { checkStrategyName } from '../../node/option-checks.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
+import type { Reproduction } from '../../testbed/report/html/page.js';
 import { type AttachedNode, mapCredentialPaths } from '../../testbed/scenario/attached-node.js';
 import {
   hasBuiltInNodes,
@@ -419,6 +420,12 @@ export function formatRunCommand(
 ): string {
   const { invariants, repeat } = flags;
   return `peerster network run ${formatShellWord(file)} --seed ${seed}${formatScenarioFlags(flags)}${formatOptions({ invariants, repeat })}`;
+}
+
+/** Adds an instruction to a command that reproduces a failure. `file` is `-` if the network file was standard input. */
+export function toReproduction(file: string, command: string): Reproduction {
+  const action = file === '-' ? 'pass the same standard input to' : 'run';
+  return { instruction: `to reproduce the first failure, ${action}`, command };
 }
 
 /**

@@ -21,7 +21,7 @@ import {
   startupFailureToJunit,
 } from '../../../testbed/report/exports.js';
 import { formatValue } from '../../../testbed/report/format.js';
-import { startupFailurePage } from '../../../testbed/report/html/page.js';
+import { type Reproduction, startupFailurePage } from '../../../testbed/report/html/page.js';
 import { formatProvenance, type Provenance } from '../../../testbed/report/provenance.js';
 import {
   computeCoverageCurve,
@@ -62,6 +62,7 @@ type AllStrategies = readonly [StrategyRuns, ...StrategyRuns[]];
 export async function writeReports(
   strategies: AllStrategies,
   provenance: Provenance,
+  reproduction: Reproduction | undefined,
   flags: RunFlags,
   io: Io,
 ): Promise<void> {
@@ -73,17 +74,23 @@ export async function writeReports(
     writeOutput(json, isSingleStrategy ? runsToJson(first, provenance) : comparisonToJson(strategies, provenance), io);
   if (junit !== undefined)
     writeOutput(junit, isSingleStrategy ? runsToJunit(first) : comparisonToJunit(strategies), io);
-  if (html !== undefined) writeOutput(html, await formatPage(strategies, provenance, isSingleStrategy), io);
+  if (html !== undefined)
+    writeOutput(html, await formatPage(strategies, provenance, reproduction, isSingleStrategy), io);
 }
 
 async function formatPage(
   strategies: AllStrategies,
   provenance: Provenance,
+  reproduction: Reproduction | undefined,
   isSingleStrategy: boolean,
 ): Promise<string> {
   if (!isSingleStrategy)
-    return (await import('../../../testbed/report/html/comparison-page.js')).comparisonPage(strategies, provenance);
-  return (await import('../../../testbed/report/html/sections.js')).reportPage(strategies[0], provenance);
+    return (await import('../../../testbed/report/html/comparison-page.js')).comparisonPage(
+      strategies,
+      provenance,
+      reproduction,
+    );
+  return (await import('../../../testbed/report/html/sections.js')).reportPage(strategies[0], provenance, reproduction);
 }
 
 /** Writes failure reports in the requested formats for external programs that failed to build or start. */
@@ -91,13 +98,14 @@ export function writeStartFailureReports(
   scenario: Scenario,
   reason: string,
   provenance: Provenance,
+  reproduction: Reproduction,
   { json, junit, html }: RunFlags,
   io: Io,
 ): void {
   if (json !== '-') io.out(`outcome  FAIL\n  ${reason.replaceAll('\n', '\n    ')}\n`);
   if (json !== undefined) writeOutput(json, startupFailureToJson(scenario, reason, provenance), io);
   if (junit !== undefined) writeOutput(junit, startupFailureToJunit(scenario, reason), io);
-  if (html !== undefined) writeOutput(html, startupFailurePage(scenario, reason), io);
+  if (html !== undefined) writeOutput(html, startupFailurePage(scenario, reason, reproduction), io);
 }
 
 /**

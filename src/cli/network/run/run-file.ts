@@ -12,6 +12,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { customMetricsCsv } from '../../../testbed/report/exports.js';
+import type { Reproduction } from '../../../testbed/report/html/page.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import {
   customMetricTable,
@@ -53,6 +54,7 @@ import {
   readNetworkText,
   resolveRunFlags,
   type ScenarioVariants,
+  toReproduction,
 } from '../read-network-file.js';
 import { formatShrinkCommand } from '../shrink.js';
 import { canUseWorkers, withWorkerPool } from '../with-worker-pool.js';
@@ -81,10 +83,18 @@ export async function runNetworkFile(file: string, given: RunFlags, io: Io): Pro
     strategies = await runVariants(variants, flags, io);
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED')
-      writeStartFailureReports(scenario, error.message, provenance, flags, io);
+      writeStartFailureReports(
+        scenario,
+        error.message,
+        provenance,
+        toReproduction(file, provenance.command),
+        flags,
+        io,
+      );
     throw error;
   }
-  await writeReports(strategies, provenance, flags, io);
+  const failed = strategies.find(hasFailed);
+  await writeReports(strategies, provenance, failed && reproduceFirstFailure(file, failed, flags), flags, io);
   if (flags.customMetrics !== undefined) {
     writeOutput(flags.customMetrics, customMetricsCsv(strategies), io);
     if (strategies.every((strategy) => customMetricTable(strategy.runs).length === 1))
@@ -185,11 +195,12 @@ export async function checkOutcome(
 ): Promise<void> {
   const nameOf = ({ title, scenario }: StrategyRuns): string =>
     flags.compare === undefined ? scenario.name : `${scenario.name} (${title})`;
-  const failed = strategies.filter(({ passRate }) => outcomeOf(passRate) === 'FAIL');
+  const failed = strategies.filter(hasFailed);
   const [first] = failed;
   if (first !== undefined) {
     const failures = failed.map((each) => `${nameOf(each)}: ${describeFailure(each)}`);
-    const message = [...failures, formatReplayCommand(file, first, flags)].join('; ');
+    const { instruction, command } = reproduceFirstFailure(file, first, flags);
+    const message = [...failures, `${instruction}: ${command}`].join('; ');
     const explanation = [
       flags.set === undefined ? await formatReplayHint(first, sources) : '',
       suggestShrinking(file, first, flags),
@@ -246,6 +257,10 @@ function suggestShrinking(
   return isLater && strategy.scenario.programs.length > 0 ? `${advice}\n${STALE_STATE_HINT}` : advice;
 }
 
+function hasFailed({ passRate }: ScenarioRuns): boolean {
+  return outcomeOf(passRate) === 'FAIL';
+}
+
 function findFirstFailedRun({ runs }: ScenarioRuns): ScenarioRun {
   return runs.find(({ result }) => result.outcome === 'FAIL') as ScenarioRun;
 }
@@ -266,10 +281,10 @@ function describeFailure({ scenario, runs }: StrategyRuns): string {
   ].join('; ');
 }
 
-function formatReplayCommand(file: string, strategy: StrategyRuns, flags: ResolvedRunFlags): string {
+function reproduceFirstFailure(file: string, strategy: StrategyRuns, flags: ResolvedRunFlags): Reproduction {
   const { seed } = findFirstFailedRun(strategy);
   const alone = flags.compare === undefined ? flags : { ...flags, compare: undefined, strategy: strategy.title };
-  return `to reproduce the first failure, ${file === '-' ? 'pass the same standard input to' : 'run'}: ${formatRunCommand(file, seed, alone)}`;
+  return toReproduction(file, formatRunCommand(file, seed, alone));
 }
 
 /**

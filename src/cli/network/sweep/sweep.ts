@@ -5,6 +5,7 @@
 // `sweep merge`, the results are combined into tables and charts.
 import { availableParallelism } from 'node:os';
 import { formatValue } from '../../../testbed/report/format.js';
+import type { Reproduction } from '../../../testbed/report/html/page.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { mediansCsv, runsCsv } from '../../../testbed/report/sweep/csv.js';
 import {
@@ -53,6 +54,7 @@ import {
   parseScenario,
   readNetworkText,
   resolveRunFlags,
+  toReproduction,
 } from '../read-network-file.js';
 
 /**
@@ -268,20 +270,29 @@ async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io
   directory.write('medians.csv', mediansCsv(medians));
   io.out(formatMedians(medians));
   const runCount = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
-  io.out(`${path}: ${formatCount(runCount, 'run')}${describeFailures(directory, results)}\n`);
+  const failures = findFailures(directory, results);
+  const failed =
+    failures === undefined
+      ? ''
+      : `, ${formatNumber(failures.count)} failed; ${failures.instruction}: ${failures.command}`;
+  io.out(`${path}: ${formatCount(runCount, 'run')}${failed}\n`);
   // Imported on demand because the module loads Observable Plot.
   const { sweepPage } = await import('../../../testbed/report/sweep/page.js');
-  io.out(`${directory.write('sweep.html', sweepPage(medians))}: charts\n`);
+  io.out(`${directory.write('sweep.html', sweepPage(medians, failures))}: charts\n`);
 }
 
-/** Describes how many runs failed and how to reproduce the first failure. Returns an empty string if none failed. */
-function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResults): string {
+/** Returns the number of failed runs and the command that reproduces the first failure, or undefined if none failed. */
+function findFailures(
+  { sweep }: SweepDirectory,
+  { combinations }: SweepResults,
+): (Reproduction & { readonly count: number }) | undefined {
   const failed = combinations.flatMap(({ values, runs }) =>
     runs.filter(({ outcome }) => outcome === 'FAIL').map(({ seed }) => ({ values, seed })),
   );
   const [first] = failed;
-  if (first === undefined) return '';
-  return `, ${formatNumber(failed.length)} failed; to reproduce the first failure, run: ${formatSweepRun(sweep, first.values, first.seed)}`;
+  if (first === undefined) return undefined;
+  const command = formatSweepRun(sweep, first.values, first.seed);
+  return { count: failed.length, ...toReproduction(sweep.files[0]?.path ?? '-', command) };
 }
 
 /**

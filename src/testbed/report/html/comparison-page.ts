@@ -16,7 +16,15 @@ import {
   outcomeOf,
   passRateOf,
 } from '../results.js';
-import { badge, htmlPage, type KeyFigure, keyFigures, type Section } from './page.js';
+import {
+  badge,
+  htmlPage,
+  type KeyFigure,
+  keyFigures,
+  type Reproduction,
+  reproductionMarkup,
+  type Section,
+} from './page.js';
 import {
   assertionsSection,
   customMetricsSection,
@@ -33,7 +41,7 @@ import { timelineSection } from './timeline.js';
 type Strategies = readonly [StrategyRuns, ...StrategyRuns[]];
 
 /** Renders a self-contained HTML page that compares dissemination strategies side by side. */
-export function comparisonPage(strategies: Strategies, provenance: Provenance): string {
+export function comparisonPage(strategies: Strategies, provenance: Provenance, reproduction?: Reproduction): string {
   const [first] = strategies;
   const { runs, scenario, engine } = first;
   const notes = strategies.flatMap((each) => measurementNotes(each.runs).map((note) => `${each.title}: ${note}`));
@@ -49,7 +57,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance): 
     title: scenario.name,
     outcome: outcomeOf(passRateOf(strategies.flatMap((each) => each.runs.map(({ result }) => result.outcome)))),
     subtitle: overview.join(' · '),
-    lead: keyFigures(strategies.map(outcomeFigure)),
+    lead: keyFigures(strategies.map(outcomeFigure)) + reproductionMarkup(reproduction),
     sections: [
       metricsSection(strategies),
       strategies.every(hasOnlyOtherMetrics) ? undefined : coverageSection(strategies),
@@ -78,7 +86,7 @@ function metricsSection(strategies: Strategies): Section {
       : '';
   return {
     heading: 'Time and cost',
-    isHalf: strategies.length <= 2,
+    isHalf: strategies.length <= 2 && strategies[0].runs.length === 1, // Percentile ranges need the full width.
     caption: `Lower is better for all metrics. ✓ marks the best value.${several}`,
     content: `<div class="scroll" tabindex="0"><table><thead><tr><th scope="col">metric</th>${headers}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
   };

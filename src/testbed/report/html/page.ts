@@ -83,6 +83,20 @@ export function notice(outcome: Outcome, statement: string, details: readonly st
   return `<div class="notice ${TONES[outcome]}"><p class="outcome">${escapeMarkup(statement)}</p>${list}</div>`;
 }
 
+/** A command line that repeats a failed run. */
+export interface Reproduction {
+  /** Plain text that introduces the command, for example `to reproduce the first failure, run`. */
+  readonly instruction: string;
+  readonly command: string;
+}
+
+/** Renders a command that a single click selects. Returns an empty string if there is no command. */
+export function reproductionMarkup(reproduction: Reproduction | undefined): string {
+  if (reproduction === undefined) return '';
+  const { instruction, command } = reproduction;
+  return `<div class="reproduction"><p>${escapeMarkup(instruction)}:</p><pre>${escapeMarkup(command)}</pre></div>`;
+}
+
 /** A number at the top of a page. `value` is HTML, whereas `name` and `note` are plain text. */
 export type KeyFigure = readonly [name: string, value: string, note?: string];
 
@@ -112,12 +126,12 @@ export function htmlTable(
 }
 
 /** Renders the HTML report for a scenario whose external programs failed to build or start. */
-export function startupFailurePage({ name }: Scenario, reason: string): string {
+export function startupFailurePage({ name }: Scenario, reason: string, reproduction?: Reproduction): string {
   return htmlPage({
     kind: 'Run report',
     title: name,
     outcome: 'FAIL',
-    lead: notice('FAIL', 'FAIL: the nodes could not be built or started.'),
+    lead: notice('FAIL', 'FAIL: the nodes could not be built or started.') + reproductionMarkup(reproduction),
     sections: [{ heading: 'Error', content: `<pre>${escapeMarkup(reason)}</pre>` }],
   });
 }
@@ -158,16 +172,16 @@ export function sortableTable(columns: readonly Column[], rows: readonly Sortabl
     return `<tr data-keywords="${escapeMarkup(keywords)}">${markup.join('')}</tr>`;
   });
   const field = `<p><input type="search" placeholder="Filter…" aria-label="Filter rows by keyword"> <span class="quiet" role="status"></span></p>`;
-  return `<div class="class">${field}<div class="scroll" tabindex="0"><table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table></div></div><script>${SCRIPT}</script>`;
+  return `<div class="class">${field}<div class="scroll" tabindex="0"><table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table></div></div><script>{${SCRIPT}}</script>`;
 }
 
 function alignmentAttribute(isText: boolean | undefined): string {
   return isText === true ? ' class="text"' : '';
 }
 
-/** Inline script that sorts and filters the table. Any button with a `data-filter` attribute sets the filter. */
+/** Inline script that sorts and filters the preceding table. Any button with a `data-filter` attribute sets the filter. */
 const SCRIPT = `
-const [table, field, shown] = ['.class table', '.class input', '.class [role=status]'].map((each) => document.querySelector(each));
+const [table, field, shown] = ['table', 'input', '[role=status]'].map((each) => document.currentScript.previousElementSibling.querySelector(each));
 const [body] = table.tBodies, heads = [...table.tHead.rows[0].cells];
 const collator = new Intl.Collator(undefined, { numeric: true });
 const compareCells = ({ dataset, textContent }, other) =>

@@ -37,14 +37,24 @@ import {
   trafficPerDelivery,
   worstMachineLoad,
 } from '../results.js';
-import { badge, htmlPage, htmlTable, type KeyFigure, keyFigures, notice, type Section } from './page.js';
+import {
+  badge,
+  htmlPage,
+  htmlTable,
+  type KeyFigure,
+  keyFigures,
+  notice,
+  type Reproduction,
+  reproductionMarkup,
+  type Section,
+} from './page.js';
 import { publishesFiles, timelineSection } from './timeline.js';
 
 /** Maximum number of failure reasons listed at the top of the page. */
 const MAX_LISTED_REASONS = 5;
 
 /** Renders the report of one or more runs as a self-contained HTML page. */
-export function reportPage(strategy: StrategyRuns, provenance: Provenance): string {
+export function reportPage(strategy: StrategyRuns, provenance: Provenance, reproduction?: Reproduction): string {
   const { scenario, engine, runs, passRate } = strategy;
   const sections = [
     timelineSection,
@@ -71,7 +81,7 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance): stri
     title: scenario.name,
     outcome: wasChecked(runs) ? outcomeOf(passRate) : undefined,
     subtitle: [formatCount(scenario.nodes.length, 'node'), program, `${engine} engine`, seeds].join(' · '),
-    lead: outcomeMarkup(strategy) + keyFigures(listKeyFigures(strategy)),
+    lead: outcomeMarkup(strategy) + reproductionMarkup(reproduction) + keyFigures(listKeyFigures(strategy)),
     sections: [
       ...sections,
       notesSection([...measurementNotes(runs), ...omissionNotes(strategy)]),

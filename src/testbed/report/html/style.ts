@@ -44,14 +44,19 @@ const SUMMARY = `
 .title .badge{font-size:var(--text-md)}.badge::before{content:var(--icon)/"";margin-right:var(--space-1)}
 .notice{padding:var(--space-3) var(--space-4);border-left:4px solid var(--tone,var(--outline));border-radius:var(--radius);background:var(--fill,var(--button))}
 .notice p{margin:0}.notice li{white-space:pre-wrap}.outcome{color:var(--tone);font-weight:600}
+.reproduction p{margin:0}.reproduction p::first-letter{text-transform:uppercase}
+.reproduction pre{margin-top:var(--space-1);background:var(--ground);font-size:var(--text-sm);user-select:all}
 .figures{display:flex;flex-wrap:wrap;gap:var(--space-4)}
 .figures>div{flex:1 1 9rem;min-width:0;overflow-wrap:anywhere;padding:var(--space-3) var(--space-3) var(--space-3) var(--space-5)}.figures dt{color:var(--quiet);font-size:var(--text-sm)}.figures dd{margin:0}
 .figures .value{font-size:var(--text-2xl);font-weight:600;line-height:1.35}.figures dd.quiet{font-size:var(--text-xs)}
 .value .quiet{font-size:var(--text-md)}
 `;
 
+// A table that is wider than its card has a shadow on each side where columns are hidden. The two covers scroll with the
+// table and hide the shadow at each end.
 const TABLES = `
 .scroll{margin-top:var(--space-2);overflow-x:auto}.window{max-height:21rem;overflow:auto}
+.scroll{--cover:linear-gradient(var(--ground),var(--ground));background:var(--cover) 0/1rem 100% no-repeat local,var(--cover) 100%/1rem 100% no-repeat local,linear-gradient(90deg,var(--outline),transparent) 0/.75rem 100% no-repeat,linear-gradient(270deg,var(--outline),transparent) 100%/.75rem 100% no-repeat}
 table{width:100%;border-collapse:collapse;font-size:var(--text-sm)}
 th,td{padding:6px var(--space-3);border-bottom:1px solid var(--line);text-align:right;vertical-align:baseline}
 th{color:var(--quiet);font-size:var(--text-xs);font-weight:600}tbody tr:last-child td{border-bottom:0}
@@ -60,6 +65,7 @@ td .quiet{display:block;font-size:var(--text-xs)}td:has(.amount){white-space:now
 .words :is(th,td),.class .text{text-align:left}.words td:first-child{white-space:nowrap}.words td+td{min-width:6rem}
 .amount{display:block;height:4px;min-width:1px;margin:2px 0 2px auto;border-radius:2px;background:var(--series)}.words .amount{margin-left:0}
 .best{font-weight:600}.best::before{content:"✓ ";color:var(--good)}
+.class tr>:not(:first-child){padding-left:var(--space-1)}.class+script+.class{margin-top:var(--space-6)}
 .class .scroll{max-height:85vh}.class th{position:sticky;top:0;background:var(--ground)}.class tbody tr:hover{background:var(--panel)}
 [aria-sort=ascending] button::after{content:" ↑"}[aria-sort=descending] button::after{content:" ↓"}
 `;

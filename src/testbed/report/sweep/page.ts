@@ -1,5 +1,5 @@
-// The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter. A
-// sortable table lists all combinations.
+// The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter.
+// Sortable tables list all combinations.
 
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
@@ -12,6 +12,8 @@ import {
   type KeyFigure,
   keyFigures,
   notice,
+  type Reproduction,
+  reproductionMarkup,
   type Section,
   type SortableRow,
   sortableTable,
@@ -26,7 +28,7 @@ import {
 } from './metrics.js';
 
 /** Renders the medians of a sweep as a self-contained HTML page. */
-export function sweepPage(sweep: SweepMedians): string {
+export function sweepPage(sweep: SweepMedians, reproduction?: Reproduction): string {
   const layout = layOutCharts(sweep.parameters);
   const measures = selectDisplayedMetrics(sweep);
   const chartSections = layout === undefined ? [] : measures.map((measure) => metricSection(sweep, layout, measure));
@@ -45,24 +47,43 @@ export function sweepPage(sweep: SweepMedians): string {
     title: sweep.title,
     subtitle:
       'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.',
-    lead: (failed === 0 ? '' : notice('FAIL', `${formatCount(failed, 'run')} failed (see runs.csv).`)) + figures,
+    lead:
+      (failed === 0 ? '' : notice('FAIL', `${formatCount(failed, 'run')} failed (see runs.csv).`)) +
+      reproductionMarkup(reproduction) +
+      figures,
     sections: [...chartSections, tableSection(sweep, measures)],
     provenance,
   });
 }
 
-function tableSection({ parameters, combinations }: SweepMedians, measures: readonly DisplayedMetric[]): Section {
+/** Number of columns that fit in a card on a desktop screen. */
+const MAX_TABLE_COLUMNS = 11;
+/** Number of metrics that a table may have even if the parameters take up most of its columns. */
+const MIN_TABLE_METRICS = 3;
+
+/** Lists all medians. If the metrics do not fit side by side, they are divided evenly among several tables. */
+function tableSection(sweep: SweepMedians, measures: readonly DisplayedMetric[]): Section {
+  const capacity = Math.max(MIN_TABLE_METRICS, MAX_TABLE_COLUMNS - sweep.parameters.length - 1);
+  const count = Math.max(1, Math.ceil(measures.length / capacity));
+  const startOf = (table: number): number => Math.ceil((table * measures.length) / count);
+  const tables = Array.from({ length: count }, (_, table) =>
+    renderTable(sweep, measures.slice(startOf(table), startOf(table + 1))),
+  );
+  return {
+    heading: 'All medians',
+    caption: 'The 95% confidence interval is shown below each median. Click a column heading to sort.',
+    content: tables.join(''),
+  };
+}
+
+function renderTable({ parameters, combinations }: SweepMedians, measures: readonly DisplayedMetric[]): string {
   const columns = [
     ...parameters.map(({ name }) => ({ name, isText: true })),
     { name: 'runs' },
     ...measures.map(({ title }) => ({ name: title })),
   ];
   const rows = combinations.map((combination) => rowOf(combination, measures));
-  return {
-    heading: 'All medians',
-    caption: 'The 95% confidence interval is shown below each median. Click a column heading to sort.',
-    content: sortableTable(columns, rows),
-  };
+  return sortableTable(columns, rows);
 }
 
 function rowOf(combination: CombinationMedians, measures: readonly DisplayedMetric[]): SortableRow {
