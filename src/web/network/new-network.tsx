@@ -16,17 +16,15 @@ const DEFAULT_NETWORK_FILE = `nodes: 20
 topology: regular:4  # or ring, star, grid, small-world:4
 strategy: mongering  # or tree, which uses shortest paths
 links: { delay: 100-300 ms, loss: 0% }
-engine: emulated     # or local, which uses real sockets
 `;
 
 const CLUSTER_NETWORK_FILE = `nodes: 12
 join: n1          # the seed; the nodes choose their own links
 links: { delay: 100-300 ms, loss: 0% }
 warmUp: 0         # watch the cluster form
-engine: emulated  # or local, which uses real sockets
 `;
 
-/** The network files that the form offers as starting points, by button label. */
+/** The network files that the form offers as starting points, by button label. They must also work in the playground. */
 export const TEMPLATES = { 'Fixed topology': DEFAULT_NETWORK_FILE, 'Self-organizing cluster': CLUSTER_NETWORK_FILE };
 
 /** Number of output lines that the server retains for each node. */
@@ -153,6 +151,11 @@ export function NewNetwork({ api }: { readonly api: Api }) {
             onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
           />
         </label>
+        {api.hasSockets && (
+          <p class="quiet">
+            The network is emulated by default. To use real sockets, add <code>engine: local</code>.
+          </p>
+        )}
         <FilePicker
           label="Upload a network file"
           hint="Add the files it references, or use a GraphML, GML or CSV graph."
@@ -256,8 +259,9 @@ function FileErrorList({ error, fileErrors, onSelect }: FileErrorListProps) {
 
 /** Creates a network and navigates to its view, which starts the clock of an emulated network. */
 async function createNetwork({ networks }: Api, request: NetworkRequest): Promise<void> {
+  const origin = location.hash;
   const { network, notes } = await networks.createNetwork(request);
   const { name, engine } = network ?? { name: '', engine: NetworkEngine.UNSPECIFIED };
   const statusText = notes.map((note) => `${note}.`).join(' ');
-  openNetwork(name, { statusText, startsClock: engine === NetworkEngine.EMULATED });
+  openNetwork(name, { statusText, startsClock: engine === NetworkEngine.EMULATED }, origin);
 }

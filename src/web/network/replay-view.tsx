@@ -38,7 +38,7 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
     <Page title="Replay a run" description="This link contains a recorded run, which the emulator repeats exactly.">
       <div class="card replay-card">
         {isConfirmed.value ? (
-          <ReplayProgress api={api} replay={replay.value} />
+          <ReplayProgress api={api} fragment={fragment} replay={replay.value} />
         ) : (
           <ReplayConfirmation replay={replay.value} onConfirm={() => (isConfirmed.value = true)} />
         )}
@@ -63,7 +63,7 @@ function ReplayConfirmation({ replay, onConfirm }: { readonly replay: Replay; re
   );
 }
 
-function ReplayProgress({ api, replay }: { readonly api: Api; readonly replay: Replay }) {
+function ReplayProgress({ api, fragment, replay }: ReplayViewProps & { readonly replay: Replay }) {
   const command = useCommand();
   const progress = useSignal(0);
   useEffect(() => {
@@ -71,14 +71,11 @@ function ReplayProgress({ api, replay }: { readonly api: Api; readonly replay: R
     void command.run(async () => {
       const result = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
       const { missingCount } = await api.networks.explain({ network: result.network });
-      if (!stop.signal.aborted)
-        openNetwork(result.network, {
-          statusText: describeReplay(result, replay),
-          showsExplanation: missingCount > 0n,
-        });
+      const view = { statusText: describeReplay(result, replay), showsExplanation: missingCount > 0n };
+      if (!stop.signal.aborted) openNetwork(result.network, view, fragment);
     });
     return () => stop.abort();
-  }, [api, replay, command, progress]);
+  }, [api, fragment, replay, command, progress]);
   if (command.error.value !== '')
     return <ErrorState title="Cannot replay the run">{asSentence(command.error.value)}</ErrorState>;
   return (

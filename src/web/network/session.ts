@@ -134,9 +134,15 @@ interface InitialView {
 
 const initialViews = new Map<string, InitialView>();
 
-/** Navigates to a newly created network, opens the side panels and sets the view's initial state. */
-export function openNetwork(name: string, initialView: InitialView): void {
+/**
+ * Sets the initial state of a newly created network's view, navigates to that view and opens the side panels.
+ *
+ * @param origin URL fragment of the page that requested the network. If the user has left that page in the meantime,
+ *   the current page stays open, and the initial state applies when the user opens the network.
+ */
+export function openNetwork(name: string, initialView: InitialView, origin: string): void {
   initialViews.set(name, initialView);
+  if (location.hash !== origin) return;
   areSidePanelsOpen.value = true;
   location.hash = linkTo(name);
 }

@@ -80,6 +80,7 @@ export class Workspace {
     if (!fragment.includes('=')) return;
     try {
       const text = new TextDecoder().decode(await decodeReplay(fragment));
+      if (location.hash !== fragment) return; // The user has edited the code or followed another link.
       const source = text.slice(1).replace(/\r\n?/g, '\n');
       this.goal.value = (CHALLENGES[Number(text[0])] ?? CHALLENGES[0]).name;
       this.source.value = source;
@@ -94,6 +95,7 @@ export class Workspace {
     this.cancel();
     const { signal: stopped } = (this.stop = new AbortController());
     const source = this.source.value;
+    const origin = location.hash;
     const show = (outcome: EvaluationMessage): void => void (this.latest.value = { source, challenge, outcome });
     this.goal.value = challenge.name;
     show(0);
@@ -106,6 +108,8 @@ export class Workspace {
       encodeReplay(shared, `${STRATEGY_FRAGMENT}=`),
     ]).finally(dispose);
     if (stopped.aborted) return;
+    // The URL changes as soon as the user follows a link, but the editor is unmounted and cancels the run only later.
+    if (location.hash !== origin && location.hash !== STRATEGY_FRAGMENT) return this.cancel();
     history.replaceState(null, '', link);
     this.latest.value = { source, challenge, outcome: result, url: location.href };
   }

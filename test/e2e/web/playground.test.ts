@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
 import type { Api } from '../../../src/web/api/api.js';
+import { TEMPLATES } from '../../../src/web/network/new-network.js';
 import { ROOT } from '../../architecture/sources.js';
 import { PROGRAM } from '../../support/build.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -53,6 +54,47 @@ test('the playground runs from a file:// URL, delivers messages and transfers fi
     'poem.txt',
     'Hope is the thing with feathers',
   ]);
+});
+
+test('the playground accepts each template and each alternative that its comments suggest', async ({ page }) => {
+  const files = Object.values(TEMPLATES).flatMap((text) => [
+    text,
+    ...[...text.matchAll(/^(\w+): .*# or (.*?)(?:, which.*)?$/gm)].flatMap(([line, key, values = '']) =>
+      values.split(', ').map((value) => text.replace(line, `${key}: ${value}`)),
+    ),
+  ]);
+  expect(files.length).toBeGreaterThan(Object.keys(TEMPLATES).length);
+  await page.goto(`${PLAYGROUND}#lessons`);
+  await page.evaluate(async (values) => {
+    for (const value of values) await peerster.networks.createNetwork({ shape: { case: 'networkFile', value } });
+  }, files);
+});
+
+test('a network that is created after the user has left the form does not change the page', async ({ page }) => {
+  await page.goto(`${PLAYGROUND}#networks`);
+  await page.getByRole('button', { name: 'Create' }).evaluate((button: HTMLElement) => {
+    button.click();
+    location.hash = '#lessons';
+  });
+  await expect
+    .poll(() => page.evaluate(async () => (await peerster.networks.listNetworks({})).networks.length))
+    .toBe(1);
+  expect(new URL(page.url()).hash).toBe('#lessons');
+});
+
+test('a strategy run that ends after the user has left the editor does not change the URL', async ({ page }) => {
+  await page.goto(`${PLAYGROUND}#strategy`);
+  await page.getByRole('button', { name: 'Run' }).evaluate(async (button: HTMLElement) => {
+    button.click();
+    // Unlike a link, pushState fires no event, so the editor stays mounted as it does just after a click on a link.
+    history.pushState(null, '', '#lessons');
+    await new Promise<void>((resolve) => {
+      new MutationObserver((changes) => {
+        if (changes.some(({ removedNodes }) => removedNodes[0] instanceof HTMLIFrameElement)) resolve();
+      }).observe(document.body, { childList: true });
+    });
+  });
+  expect(new URL(page.url()).hash).toBe('#lessons');
 });
 
 /**
