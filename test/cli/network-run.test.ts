@@ -132,18 +132,18 @@ describe('peerster network run', () => {
     );
   });
 
-  test.each([
-    ['--runs', '4'],
-    ['--runs', '4', '--compare', 'tree,mongering'],
-  ])('the HTML report of a failed run has a command that repeats the same failure (%s %s %s)', async (...flags) => {
-    const path = file('lossy.yaml', PASSING_NETWORK.replace('5 s', '150 ms'));
-    const html = join(directory, 'lossy.html');
-    const { io } = await network('run', path, ...flags, '--set', 'loss=30%', '--digest', '--html', html);
-    const [, command = ''] = /<pre>peerster network (run .*?)<\/pre>/.exec(readFileSync(html, 'utf8')) ?? [];
-    const again = await network(...command.split(' '), '--digest');
-    expect(again.status).toBe(1);
-    expect(io.stdout).toContain(/ {2}seed \d+ {2}[\da-f]{8,}/.exec(again.io.stdout)?.[0] ?? 'no digest');
-  });
+  test.each([{ flags: ['--runs', '4'] }, { flags: ['--runs', '4', '--compare', 'tree,mongering'] }])(
+    'the HTML report of a failed run has a command that repeats the same failure ($flags)',
+    async ({ flags }) => {
+      const path = file('lossy.yaml', PASSING_NETWORK.replace('5 s', '150 ms'));
+      const html = join(directory, 'lossy.html');
+      const { io } = await network('run', path, ...flags, '--set', 'loss=30%', '--digest', '--html', html);
+      const [, command = ''] = /<pre>peerster network (run .*?)<\/pre>/.exec(readFileSync(html, 'utf8')) ?? [];
+      const again = await network(...command.split(' '), '--digest');
+      expect(again.status).toBe(1);
+      expect(io.stdout).toContain(/ {2}seed \d+ {2}[\da-f]{8,}/.exec(again.io.stdout)?.[0] ?? 'no digest');
+    },
+  );
 
   test('network run exits with status 2 and prints one line per error for an invalid network file', async () => {
     const path = file('bad.yaml', 'nodes: 3\ntopology: ring\nlinks: {dely: 5 ms}\nwarmUp: 3\n');
