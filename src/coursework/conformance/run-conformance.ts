@@ -301,6 +301,8 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
       return createAttempt(check, harness, {
         violation: crash,
         unchecked: { note: error.message, reason: error.reason },
+        // A stall can make the node appear silent or slow to start.
+        window: harness.deadlines.reply,
       });
     }
     if (!(error instanceof ViolationError)) throw error;
@@ -499,6 +501,7 @@ function markOverloaded(attempt: CheckAttempt): CheckAttempt {
   return {
     ...attempt,
     violations: new Map(),
+    startFailure: undefined,
     unchecked: {
       note: `the machine was overloaded: the checker stalled for ${Math.round(attempt.excessiveLag ?? 0)} ms`,
       reason: { kind: 'machine-busy' },

@@ -3,6 +3,7 @@
 // A grade has one part for each network, which is scored by its runs, and one part for the requirements to which the
 // grading file assigns points. All other requirements are feedback. A grade depends only on the submission's own
 // results. Anything that was not observed costs nothing, unless the node's own crash or silence prevented the check.
+// A submission that needs review is undecided and has no total, so no report can publish it as a grade.
 import { dirname } from 'node:path';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../testbed/checker/result.js';
@@ -82,10 +83,11 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
       failures: [withFiles(createProgramFailure(result.failure, [], grading.maxPoints, startCommand(grading)))],
       reviewNotes: [],
     };
+  const reviewNotes = getReviewNotes(grading, result, requirements);
   return {
     result,
     parts,
-    total: computeTotal(parts, grading),
+    total: reviewNotes.length === 0 ? computeTotal(parts, grading) : undefined,
     failures: [
       ...getProgramFailures(grading, result, requirements),
       ...getRequirementFailures(grading, unexplained),
@@ -94,7 +96,7 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
       .map(withFiles)
       .toSorted((one, other) => Number(one.cost === 0) - Number(other.cost === 0)),
     requirements,
-    reviewNotes: getReviewNotes(grading, result, requirements),
+    reviewNotes,
   };
 }
 
@@ -132,6 +134,9 @@ function computeTotal(parts: readonly GradedPart[], { rounding, maxPoints }: Gra
   return Number(Math.min(maxPoints, rounded).toFixed(3));
 }
 
+/** Advice for the instructor if the machine's load left a result undecided. */
+export const OVERLOAD_ADVICE = 'run the same command again when the machine is idle';
+
 function getReviewNotes(
   { networks }: GradingConfig,
   result: SubmissionResult,
@@ -143,9 +148,11 @@ function getReviewNotes(
   );
   return [
     ...networks.flatMap((network) => getNetworkReviewNote(network, result) ?? []),
-    ...groupBy(excused, 'note').map(
-      ([note, group]) => `no points were deducted for ${joinIds(group)}, which could not be tested: ${note}`,
-    ),
+    ...groupBy(excused, 'note').map(([note, group]) => {
+      const isOverloaded = group.some(({ check }) => check?.reason?.kind === 'machine-busy');
+      const advice = isOverloaded ? OVERLOAD_ADVICE : 'fix the cause or add them to "waive" in the grading file';
+      return `the checks of ${joinIds(group)} are undecided: ${note}; ${advice}`;
+    }),
   ];
 }
 
@@ -169,7 +176,8 @@ export interface Grade {
   /** Grades of the requirements that carry points or that are reported as feedback. */
   readonly requirements: readonly RequirementGrade[];
   /**
-   * One-line notes on anything that could not be tested through no fault of the submission. Such items count as passed.
+   * One-line notes on anything that could not be tested through no fault of the submission, with advice for the
+   * instructor. If there are any notes, `total` is undefined and `parts` must not be published.
    */
   readonly reviewNotes: readonly string[];
   /** Other notes for the instructor. */
@@ -499,16 +507,18 @@ export function formatPoints(points: number): string {
 }
 
 /**
- * Returns whether a run is invalid because the machine was overloaded, in which case a retry may give a valid result.
+ * Returns whether the machine's load may have changed the score of a run, in which case a retry may give a valid
+ * result. A failed run that delivered nothing scores 0 regardless of its excused failures.
  */
-export function isInvalidatedByOverload({ result: { outcome, machine } }: Pick<NetworkRun, 'result'>): boolean {
-  return outcome === 'INVALID' && (machine?.overloadReasons.length ?? 0) > 0;
+export function isInvalidatedByOverload({ result, deliveries }: Pick<NetworkRun, 'result' | 'deliveries'>): boolean {
+  if (result.hasExcusedFailures === true) return deliveries > 0;
+  return result.outcome === 'INVALID' && (result.machine?.overloadReasons.length ?? 0) > 0;
 }
 
 /**
  * Returns a submission's runs in one network: the total number of runs (`all`), the runs that were not invalidated by
  * overload (`valid`), and the error that prevented the next run (`startFailure`). The valid runs and the prevented run
- * are each worth `pointsPerRun`. Inconclusive assertions in the valid runs are marked as passed.
+ * are each worth `pointsPerRun`. Inconclusive assertions and excused violations in the valid runs cost no points.
  */
 function getNetworkRuns({ networks }: SubmissionResult, network: GradingScenario) {
   const { runs = [], startFailure } = networks.find(({ name }) => name === network.name) ?? {};
@@ -516,6 +526,7 @@ function getNetworkRuns({ networks }: SubmissionResult, network: GradingScenario
     .filter((run) => !isInvalidatedByOverload(run))
     .map((run) => ({
       ...run,
+      result: run.result.hasExcusedFailures === true ? { ...run.result, violations: [] } : run.result,
       assertionResults: run.assertionResults.map((each) => (each.isInconclusive ? { ...each, passed: true } : each)),
     }));
   const pointsPerRun = network.points / (valid.length + (startFailure === undefined ? 0 : 1));
@@ -546,16 +557,19 @@ function getNetworkReviewNote(network: GradingScenario, result: SubmissionResult
   const { name } = network;
   const { startFailure, all, valid } = getNetworkRuns(result, network);
   const invalid = all - valid.length;
-  if (startFailure !== undefined) return undefined;
-  if (all === 0) return `network ${name} was not run and counts as passed`;
+  if (invalid > 0)
+    return `network ${name} is undecided because the machine was overloaded in ${invalid} of ${all} runs; ${OVERLOAD_ADVICE}`;
+  if (all === 0 && startFailure === undefined)
+    return `network ${name} was not run; grade the submission again with --regrade`;
+  // A run that scores 0 without the inconclusive assertion cannot score less with it.
   const unknown = valid
+    .filter((run) => scoreRun(run, network.scenario) > 0)
     .flatMap(({ assertionResults }) => assertionResults)
     .find(({ isInconclusive }) => isInconclusive);
-  if (invalid === 0)
-    return unknown && `assertion "${unknown.assertion}" was inconclusive in network ${name} and counts as passed`;
-  if (invalid === all)
-    return `network ${name} counts as passed because the machine was too overloaded for a reliable result`;
-  return `ignored ${invalid} of ${all} runs of network ${name} because the machine was overloaded`;
+  return (
+    unknown &&
+    `assertion "${unknown.assertion}" could not be evaluated in network ${name}; remove it from the grading file or grade the submission manually`
+  );
 }
 
 /**

@@ -228,20 +228,22 @@ export function gradeToGradescope({ result, parts, total, failures, reviewNotes 
 
 /**
  * Formats the grades as JUnit XML with one suite per submission. Each failure becomes a failed test case, and each part
- * with full points becomes a passed test case.
+ * with full points becomes a passed test case, unless the submission has no grade.
  */
 export function gradesToJunit({ grading, grades }: ClassGrades): string {
   return formatJunit(grading.name, grades.map(toJunitSuite));
 }
 
-function toJunitSuite({ result, parts, failures, reviewNotes }: Grade): JunitSuite {
+function toJunitSuite({ result, parts, total, failures, reviewNotes }: Grade): JunitSuite {
   const failedCases = failures.map(
     (failure): JunitCase => ({
       name: failure.title,
       failure: { message: failure.title, details: formatFailure(failure) },
     }),
   );
-  const passedCases = parts.filter(({ earned, points }) => earned >= points).map(({ name }): JunitCase => ({ name }));
+  const passedCases = parts
+    .filter(({ earned, points }) => total !== undefined && earned >= points)
+    .map(({ name }): JunitCase => ({ name }));
   const skippedCases = reviewNotes.map((note): JunitCase => ({ name: 'needs regrading', skipped: note }));
   return {
     name: result.submission,

@@ -11,6 +11,7 @@ import { dirname, join, relative } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
+import { MachineMonitor } from '../../testbed/checker/machine/machine-monitor.js';
 import { applyRecipe } from '../../testbed/external/build/build-program.js';
 import { ExternalPrograms } from '../../testbed/external/build/external-programs.js';
 import { convertLineEndings } from '../../testbed/external/build/recipes/recipe.js';
@@ -26,7 +27,7 @@ import { isolatedCommand } from '../../testbed/supervisor/isolated-run.js';
 import type { SupervisorClient } from '../../testbed/supervisor/process-handle.js';
 import { createConformanceReport } from '../conformance/report.js';
 import { findClient, type Submission } from './find-submissions.js';
-import { isInvalidatedByOverload, type SubmissionResult } from './grade-class.js';
+import { isInvalidatedByOverload, OVERLOAD_ADVICE, type SubmissionResult } from './grade-class.js';
 import {
   type CommandOverrides,
   type GradingConfig,
@@ -35,7 +36,7 @@ import {
 } from './grading-file.js';
 import { copyWithOverlay } from './overlay.js';
 
-/** Maximum number of times that an inconclusive submission is regraded before its result becomes final. */
+/** Maximum number of times that an inconclusive submission is regraded before it is left without a grade. */
 const MAX_RETRIES = 3;
 
 /** A submission that is waiting to be graded. */
@@ -111,8 +112,11 @@ export class GradingQueue {
       const repeated = await this.grade(candidate, result);
       if (repeated === undefined) return;
       // If the submission started the first time but fails to start in the retry, keep the earlier result.
-      const hasFailedSince = repeated.failure !== undefined && result.failure === undefined;
-      // A timeout on an idle machine means that the submission itself is slow, so clear the flag that triggers a retry.
+      // However, a retry that the machine prevented does not confirm an earlier timeout.
+      const isUnconfirmed = result.isTimedOut === true && repeated.isGraderFailure === true;
+      const hasFailedSince = repeated.failure !== undefined && result.failure === undefined && !isUnconfirmed;
+      // A timeout on an overloaded machine is a grader failure. Any other timeout means that the submission itself is
+      // slow, so clear the flag that triggers a retry.
       const { isTimedOut: _, ...latest } = hasFailedSince ? result : repeated;
       result = latest;
     }
@@ -358,6 +362,50 @@ function checkClient(program: ExternalProgram, { networks }: GradingConfig, dire
 export const REJECTED_FLAG =
   /(?:not defined|(?:unrecognized|unknown|unexpected|invalid|no such) (?:flag|option|argument)s?|shorthand flag: '.' in|arguments are required)\W+(?:gossipAddr|UIPort|msg|name|peers|rtimer|antiEntropy|simple)\b/i;
 
+/** The most load-sensitive failure of a step: a known timeout, any other failure of a program, or none. */
+type FailureKind = 'timeout' | 'other' | undefined;
+
+function classifyFailures({ isTimedOut, networks, conformance }: WorkerObservations): FailureKind {
+  if (isTimedOut === true) return 'timeout';
+  const hasFailedRun = networks.some(({ runs }) => runs.some(({ result }) => result.failures.length > 0));
+  return hasFailedRun || (conformance?.failures.length ?? 0) > 0 ? 'other' : undefined;
+}
+
+/**
+ * Runs a step that has wall-clock limits, and monitors the machine meanwhile.
+ *
+ * Any kind of overload excuses a known timeout. Only a long stall excuses another program failure, because the results
+ * of runs and checks do not distinguish a crash from a timeout of a client or a stdio step.
+ *
+ * @param limit The shortest limit within the step, in milliseconds.
+ * @throws An error that leaves the submission without a grade if the machine may have caused the step to fail.
+ */
+export async function runMonitored<T>(
+  limit: number,
+  step: () => Promise<T>,
+  classify: (result: T) => FailureKind = () => undefined,
+): Promise<T> {
+  const monitor = new MachineMonitor(limit);
+  const checkMachine = (kind: FailureKind): void => {
+    if (kind === undefined) return;
+    const reason =
+      monitor.describeStalls() ?? (kind === 'timeout' ? monitor.report(false).overloadReasons[0] : undefined);
+    if (reason !== undefined)
+      throw new Error(`a program failed while the machine was overloaded (${reason}); ${OVERLOAD_ADVICE}`);
+  };
+  monitor.start();
+  try {
+    const result = await step().catch((error: unknown) => {
+      if (error instanceof PeersterError && error.metadata['timedOut'] !== undefined) checkMachine('timeout');
+      throw error;
+    });
+    checkMachine(classify(result));
+    return result;
+  } finally {
+    monitor.stop();
+  }
+}
+
 async function buildAndRun(
   submission: Submission,
   before: SubmissionResult | undefined,
@@ -372,10 +420,13 @@ async function buildAndRun(
     if (grading.checks.length > 0 && !courseOfProgram(program).usesPeersterProtocol)
       throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
-    const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
+    const { limits } = program;
+    const [first] = await runMonitored(limits.build, () => builder.buildAll([{ nodes: ['*'], program }]));
     // Check after the build, because a node that does not compile fails regardless of its client.
     checkClient(program, grading, submission.directory ?? '');
-    const observed = await runWorkerProcess(createJob(grading, first?.program ?? program, before), options);
+    const job = createJob(grading, first?.program ?? program, before);
+    const shortestLimit = Math.min(limits.start, limits.client);
+    const observed = await runMonitored(shortestLimit, () => runWorkerProcess(job, options), classifyFailures);
     const failures = observed.networks.flatMap(({ runs }) => runs.flatMap(({ result }) => result.failures));
     const [rejection] = REJECTED_FLAG.exec([observed.failure, failures, observed.conformance?.failures].join()) ?? [];
     if (rejection !== undefined && given.node === '')

@@ -55,16 +55,14 @@ function classLead({ grading, grades }: ClassGrades): string {
   const ungraded = grades.filter(({ total }) => total === undefined);
   const graded = grades.filter(({ total }) => total !== undefined);
   const unbuilt = graded.filter(({ result }) => result.failure !== undefined);
-  const inconclusive = graded.filter(({ reviewNotes }) => reviewNotes.length > 0);
   return [
     warnAbout(ungraded, 'received no grade. Fix the problems marked "needs review" and run the grader again.'),
     warnAbout(unbuilt, 'failed to build or start and received no points. See the student pages for details.'),
-    warnAbout(inconclusive, 'could not be fully tested. Inconclusive checks count as passed until you regrade.'),
     keyFigures([
       ['Submissions', String(grades.length)],
       ['Median score', median === undefined ? 'none' : formatScore(median, grading.maxPoints)],
       ['Full marks', String(grades.filter(({ total }) => total === grading.maxPoints).length)],
-      ['Need review', String(ungraded.length + inconclusive.length)],
+      ['Need review', String(ungraded.length)],
     ]),
   ].join('');
 }

@@ -20,7 +20,7 @@ import {
 import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
 import { formatHex, formatSeconds } from './format.js';
-import type { MachineReport } from './machine/machine-monitor.js';
+import { canStallExplain, type MachineReport } from './machine/machine-monitor.js';
 import type { DetectedViolation } from './traffic/checker-state.js';
 
 /**
@@ -30,7 +30,8 @@ import type { DetectedViolation } from './traffic/checker-state.js';
  * - FAIL: at least one check failed.
  * - INVALID: a check failed while the machine was overloaded, or the only failed assertions were inconclusive.
  *
- * A program that crashes or processes a message twice causes FAIL even on an overloaded machine.
+ * A program that crashes or processes a message twice causes FAIL even on an overloaded machine. So does
+ * a missed deadline if the machine only stalled, and the stalls were too short to explain it.
  */
 export type Outcome = 'PASS' | 'FAIL' | 'INVALID';
 
@@ -77,6 +78,8 @@ export interface Result {
   readonly failures: readonly string[];
   /** Whether the operating system killed a program. The program may not be at fault, so the run should be repeated. */
   readonly wasKilled?: boolean | undefined;
+  /** Whether stalls can explain some failures of the run, but not the missed deadline that makes the outcome FAIL. */
+  readonly hasExcusedFailures?: boolean;
   readonly violations: readonly Violation[];
   /**
    * Number of successful checks for each requirement. Empty for emulated runs without external programs, because their
@@ -95,6 +98,8 @@ export interface RunObservations {
   readonly checked: Iterable<readonly [TrafficRequirement, number]>;
   /** The load on the machine. Undefined for runs in virtual time. */
   readonly machine: MachineReport | undefined;
+  /** Total length of the machine's stalls, in milliseconds. Undefined if the machine was overloaded in other ways. */
+  readonly stalledMs?: number | undefined;
   readonly remark?: string | undefined;
   /** Descriptions of overload caused by the nodes themselves, through flooding or busy-waiting. */
   readonly overloads: readonly string[];
@@ -108,12 +113,15 @@ const MAX_EVIDENCE_BYTES = 256;
  *
  * @param failures Additional failures reported by the caller, one line each.
  * @param crashes Descriptions of programs that failed on their own. Any crash makes the outcome FAIL.
+ * @param misses The time that a stall would have to explain, in milliseconds: the limit behind `failures`, and the
+ *   result of `measureMiss` for each assertion. By default, any stall explains any failure.
  */
 export function computeResult(
   assertionResults: readonly AssertionResult[],
   observations: RunObservations | undefined,
   failures: readonly string[] = [],
   crashes: readonly string[] = [],
+  misses: { readonly failures?: number; readonly assertions?: readonly number[] } = {},
 ): Result {
   const violations = observations?.violations ?? [];
   const reasons = [
@@ -125,10 +133,20 @@ export function computeResult(
     ...assertionResults.filter(({ passed }) => !passed).map(({ assertion, measured }) => `${assertion}: ${measured}`),
   ];
   const overloadReasons = observations?.machine?.overloadReasons ?? [];
-  const isCertain = crashes.length > 0 || assertionResults.some((result) => result.isCertain);
+  const stalledMs = overloadReasons.length === 0 ? undefined : observations?.stalledMs;
+  const exceedsStalls = (missedMs = 0) => stalledMs !== undefined && !canStallExplain(stalledMs, missedMs);
+  const isCertain =
+    crashes.length > 0 ||
+    (failures.length > 0 && exceedsStalls(misses.failures)) ||
+    assertionResults.some((result) => result.isCertain);
+  const unexcused = assertionResults.filter(({ passed }, at) => !passed && exceedsStalls(misses.assertions?.[at]));
   const isKnown = reasons.length > assertionResults.filter((result) => result.isInconclusive).length;
   const outcome: Outcome =
-    reasons.length === 0 ? 'PASS' : isCertain || (isKnown && overloadReasons.length === 0) ? 'FAIL' : 'INVALID';
+    reasons.length === 0
+      ? 'PASS'
+      : isCertain || unexcused.length > 0 || (isKnown && overloadReasons.length === 0)
+        ? 'FAIL'
+        : 'INVALID';
   const remarks =
     outcome === 'INVALID'
       ? overloadReasons.map((reason) => `the machine was overloaded: ${reason}`)
@@ -141,6 +159,7 @@ export function computeResult(
     violations,
     checkCounts: Object.fromEntries(observations?.checked ?? []),
     machine: observations?.machine,
+    ...(!isCertain && unexcused.length > 0 && unexcused.length < reasons.length && { hasExcusedFailures: true }),
   };
 }
 
@@ -227,6 +246,24 @@ const MAX_LISTED = 3;
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
   return { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
+}
+
+/**
+ * Returns the time that a stall would have to explain for a delivery assertion to fail through no fault of the nodes,
+ * in milliseconds. A late delivery counts with its delay past the deadline, and a missing delivery with the time for
+ * which the run waited. The result is the shortest of these times, or 0 for other assertions.
+ */
+export function measureMiss(assertion: Assertion, run: RecordedRun): number {
+  const deadline = deadlineOf(assertion);
+  if (deadline === undefined) return 0;
+  const { to, acceptsGaps, within = Infinity, by = Infinity } = deadline;
+  const { durationMs: end } = run.report();
+  let shortest = Infinity;
+  for (const { published, age } of expectedDeliveries(run, to, acceptsGaps)) {
+    const missed = age === undefined ? end - published : age - Math.min(within, by - published);
+    if (age === undefined || missed > 0) shortest = Math.min(shortest, missed);
+  }
+  return Number.isFinite(shortest) ? Math.max(0, shortest) : 0;
 }
 
 type Measurement = Omit<AssertionResult, 'assertion'>;

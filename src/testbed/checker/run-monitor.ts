@@ -121,6 +121,7 @@ export class RunMonitor {
       ),
       checked: this.checker?.violations.checked ?? [],
       machine,
+      stalledMs: machine && this.machine?.measureStalls(machine, floods.size > 0),
       remark: this.options.course.remark,
       overloads: [
         ...[...floods].map(([node, count]) => `${nameOf(node)} sent ${count} packets in one second`),

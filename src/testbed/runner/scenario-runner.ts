@@ -6,7 +6,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
-import { checkAssertion, computeResult, type RecordedRun } from '../checker/result.js';
+import { checkAssertion, computeResult, measureMiss, type RecordedRun } from '../checker/result.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
@@ -261,14 +261,18 @@ export class ScenarioRunner {
     // A program failure already explains the failed assertions.
     const isExplained = failures.length + crashes.length + exited.length > 0;
     const assertionResults = isExplained ? checked : withFailedRequests(checked, this.engine);
+    const observations = await this.parts.observers?.observations();
+    const { programs, assertions } = this.scenario;
+    const limits = programs.flatMap(({ program }) => [program.limits.start, program.limits.client]);
+    const misses = observations?.machine && {
+      failures: limits.length === 0 ? 0 : Math.min(...limits),
+      assertions: assertions.map((each, at) => (checked[at]?.passed ? 0 : measureMiss(each, recordedRun))),
+    };
     return {
       report,
       assertionResults,
       result: {
-        ...computeResult(assertionResults, await this.parts.observers?.observations(), failures, [
-          ...crashes,
-          ...exited,
-        ]),
+        ...computeResult(assertionResults, observations, failures, [...crashes, ...exited], misses),
         wasKilled,
       },
     };

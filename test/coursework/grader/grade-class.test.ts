@@ -89,29 +89,33 @@ describe('network scoring', () => {
     expect(failures).toMatchObject([{ title, cost: 14 }]);
   });
 
-  test('gradeClass excludes runs on an overloaded machine from the score and flags them for review', () => {
+  test('gradeClass gives no grade if a run was invalidated by an overloaded machine', () => {
     const invalid = run({
       assertionResults: LOST,
       result: { outcome: 'INVALID', machine: OVERLOADED_MACHINE, violations: [violation('G5')] },
     });
     expect(gradeOf(RING, withRuns(invalid, run()))).toMatchObject({
-      total: 10,
+      total: undefined,
       failures: [],
-      reviewNotes: ['ignored 1 of 2 runs of network ring because the machine was overloaded'],
+      reviewNotes: [expect.stringMatching(/overloaded in 1 of 2 runs; run the same command again/)],
     });
-    expect(gradeOf(RING, withRuns(invalid))).toMatchObject({
-      total: 10,
-      reviewNotes: ['network ring counts as passed because the machine was too overloaded for a reliable result'],
-    });
+    expect(gradeOf(RING, withRuns(invalid)).total).toBeUndefined();
   });
 
-  test('gradeClass counts an inconclusive assertion as passed and flags it for review', () => {
+  test('gradeClass scores a run with excused failures only if the run delivered nothing', () => {
+    const result = { outcome: 'FAIL', hasExcusedFailures: true, violations: [violation('G5')] } as const;
+    const grade = (deliveries: number) => gradeOf(RING, withRuns(run({ assertionResults: LOST, deliveries, result })));
+    expect(grade(0)).toMatchObject({ total: 0, requirements: [] });
+    expect(grade(1).total).toBeUndefined();
+  });
+
+  test('gradeClass gives no grade if an assertion could not be evaluated', () => {
     const unknown = { ...assertion('few hops', false), isInconclusive: true };
-    const reviewNotes = ['assertion "few hops" was inconclusive in network ring and counts as passed'];
+    const reviewNotes = [expect.stringContaining('assertion "few hops" could not be evaluated in network ring')];
     const alone = withRuns(
       run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }),
     );
-    expect(gradeOf(RING, alone)).toMatchObject({ total: 10, failures: [], reviewNotes });
+    expect(gradeOf(RING, alone)).toMatchObject({ total: undefined, failures: [], reviewNotes });
     expect(shouldRetry(submission('ann', alone))).toBe(false);
     const lost = run({
       assertionResults: [unknown, assertion('no messages lost', false)],
@@ -119,7 +123,7 @@ describe('network scoring', () => {
       result: { outcome: 'FAIL' },
     });
     expect(gradeOf(RING, withRuns(lost))).toMatchObject({
-      total: 8,
+      total: undefined,
       failures: [{ cost: 2, details: [] }],
       reviewNotes,
     });
@@ -181,12 +185,12 @@ describe('requirement scoring', () => {
   });
 
   test.each(['machine-busy', 'no-client', 'no-placeholder'] as const)(
-    'gradeClass deducts nothing and asks for a review if a check was skipped with the reason %s',
+    'gradeClass gives no grade and asks for a review if a check was skipped with the reason %s',
     (kind) => {
       const skipped = { note: 'our fault', reason: { kind } };
       expect(gradeOf(only('M1: 5'), { conformance: conformance({ M1: skipped, M2: skipped }) })).toMatchObject({
-        total: 5,
-        reviewNotes: ['no points were deducted for M1, which could not be tested: our fault'],
+        total: undefined,
+        reviewNotes: [expect.stringContaining('the checks of M1 are undecided: our fault; ')],
       });
     },
   );
@@ -243,11 +247,12 @@ test('waiving a requirement counts it as passed and never lowers a total', () =>
   fc.assert(
     fc.property(cases, ({ states, points, violated, waived, added, rounding }) => {
       const text = `${RING.replace('0.01', String(rounding))}requirements: ${JSON.stringify(points)}\n`;
+      // Sum the parts, because an undecided grade has no total.
       const totalOf = (waive: readonly string[], checks: typeof states, seen: typeof violated) =>
         gradeOf(`${text}waive: [${waive.join()}]`, {
           ...withRuns(run({ result: { violations: seen.map((each) => violation(each)) } })),
           conformance: conformance(checks),
-        }).total as number;
+        }).parts.reduce((sum, { earned }) => sum + earned, 0);
       const total = totalOf([...waived, added], states, violated);
       expect(total).toBeGreaterThanOrEqual(totalOf(waived, states, violated));
       const others = violated.filter((each) => each !== added);

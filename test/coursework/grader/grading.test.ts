@@ -2,7 +2,8 @@
 
 import { readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
 import { defaultGradingFile, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
 import {
@@ -10,11 +11,13 @@ import {
   mergeObservations,
   type QueuedSubmission,
   REJECTED_FLAG,
+  runMonitored,
 } from '../../../src/coursework/grader/grading-queue.js';
 import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/result-store.js';
+import { MachineMonitor } from '../../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
 import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
-import { gradedRun, submissionResult } from '../../support/submission-result.js';
+import { gradedRun, OVERLOADED_MACHINE, submissionResult } from '../../support/submission-result.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
 const candidate = (name: string, cachedResult?: SubmissionResult): QueuedSubmission => ({
@@ -75,7 +78,7 @@ describe('GradingQueue', () => {
     expect(final.get('ann')).toEqual(submissionResult('ann'));
   });
 
-  test('GradingQueue accepts an inconclusive result as final after three retries', async () => {
+  test('GradingQueue stops retrying an inconclusive submission after three retries', async () => {
     const { queue, started, final } = makeQueue({ ann: Array.from({ length: 9 }, () => invalid('ann')) });
     await queue.run([candidate('ann')]);
     expect(started).toHaveLength(4);
@@ -95,6 +98,15 @@ describe('GradingQueue', () => {
     await queue.run([candidate('ann')]);
     expect(started).toEqual(['ann', 'ann again, alone']);
     expect(final.get('ann')?.failure).toBe('not ready after 15 s');
+  });
+
+  test('GradingQueue does not accept a timeout as final if the machine prevented every retry', async () => {
+    const stalled = submissionResult('ann', { failure: 'overloaded', isGraderFailure: true });
+    const { queue, final } = makeQueue({
+      ann: [submissionResult('ann', { isTimedOut: true }), stalled, stalled, stalled],
+    });
+    await queue.run([candidate('ann')]);
+    expect(final.get('ann')).toEqual(stalled);
   });
 
   test("GradingQueue skips the first attempt and goes straight to a retry if a submission's cached result is inconclusive", async () => {
@@ -118,6 +130,32 @@ describe('GradingQueue', () => {
     await run;
     expect(started).toEqual(['ann', 'bob']);
   });
+});
+
+test.each([
+  [[400], 'not ready'],
+  [[16_000], 'the machine was overloaded'],
+  [[2_000, 2_000, 2_000], 'the machine was overloaded'],
+])('runMonitored reports a 15 s timeout after stalls of %j ms as "%s"', async (stalls, message) => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  let now = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => ++now);
+  // Ignore the load of the machine that runs this test.
+  const report = vi.spyOn(MachineMonitor.prototype, 'report');
+  report.mockReturnValue({ ...OVERLOADED_MACHINE, overloadReasons: [] });
+  onTestFinished(() => {
+    report.mockRestore();
+    clock.mockRestore();
+    vi.useRealTimers();
+  });
+  const step = async () => {
+    for (const stall of stalls) {
+      now += stall;
+      vi.advanceTimersToNextTimer();
+    }
+    if (stalls.length === 1) throw new PeersterError('PROGRAM_FAILED', 'not ready', { timedOut: 'yes' });
+  };
+  await expect(runMonitored(15_000, step, () => 'other')).rejects.toThrow(message);
 });
 
 const { path: root, write } = makeTestDirectory();

@@ -17,6 +17,7 @@ import {
 } from '../../../src/coursework/grader/grade-reports.js';
 import { renderClassPage, renderStudentPage } from '../../../src/coursework/grader/pages.js';
 import { formatCsvCell } from '../../../src/testbed/report/exports.js';
+import { gradedRun } from '../../support/submission-result.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
 
@@ -214,6 +215,17 @@ test('the class overview says that an unidentified submission has no grade, not 
   expect(page).not.toContain('count as passed');
 });
 
+test('no report publishes points for a submission with an undecided network', () => {
+  const result = submission('dora', { participant: '7', networks: [{ name: 'ring', runs: [gradedRun('INVALID')] }] });
+  const reports = new Map([...generateReports(gradeClass(GRADING, [result]))].map(({ path, text }) => [path, text]));
+  expect(reports.get('grades.csv')).toMatch(/^dora,,,,20,,.*run the same command again/m);
+  expect(reports.get('moodle/grades.csv')).toContain('Participant 7,dora,,');
+  expect(reports.get('gradescope/dora/results.json')).toBeUndefined();
+  expect(reports.get('grades.xml')).not.toContain('name="ring"');
+  expect(reports.get('index.html')).toContain('1 submission received no grade');
+  expect(reports.get('students/dora.html')).toContain('Not graded yet');
+});
+
 test('every report gets a unique, safe file name', () => {
   const paths = [...generateReports(GRADED)].map(({ path }) => path);
   expect(paths).toHaveLength(new Set(paths).size);
@@ -250,7 +262,7 @@ test('the Moodle reports contain a grade row and a feedback page for each studen
   const of = (name: string, participant?: string, overrides = {}) => submission(name, { participant, ...overrides });
   const results = [
     ...[
-      of('Zoë_L', '4711'),
+      of('Zoë_L', '4711', { ...gradeOf('Zoë').result, submission: 'Zoë_L', participant: '4711' }),
       of('Ann', '12', { failure: 'there is no go', isGraderFailure: true }),
       of('not from Moodle'),
     ],

@@ -43,6 +43,22 @@ test('a failed check gives the outcome FAIL, or INVALID if the machine was overl
   expect(computeResult([FAILED, twice], makeObservations([VIOLATION], ['the process stalled'])).outcome).toBe('FAIL');
 });
 
+test('a stall excuses a failure only in proportion to the time that was missed', () => {
+  const stalled = { ...makeObservations([], ['the process stalled']), stalledMs: 400 };
+  const resultOf = (...assertions: number[]) =>
+    computeResult(
+      assertions.map(() => FAILED),
+      stalled,
+      [],
+      [],
+      { assertions },
+    );
+  expect([resultOf(300).outcome, resultOf(60_000).outcome]).toEqual(['INVALID', 'FAIL']);
+  expect([resultOf(60_000).hasExcusedFailures, resultOf(60_000, 300).hasExcusedFailures]).toEqual([undefined, true]);
+  const timeoutOf = (failures: number) => computeResult([], stalled, ['timed out'], [], { failures }).outcome;
+  expect([timeoutOf(1_000), timeoutOf(10_000)]).toEqual(['INVALID', 'FAIL']);
+});
+
 test('an inconclusive assertion makes the outcome INVALID unless another assertion fails', () => {
   const unknown = { ...FAILED, isInconclusive: true };
   expect(

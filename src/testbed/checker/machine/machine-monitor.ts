@@ -27,11 +27,15 @@ const [SAMPLES_PER_BENCHMARK, SAMPLES_PER_SOCKET_CHECK] = [10, 20];
  */
 const MAX_SAMPLES = 20_000;
 
+/** Timer lag up to this value is scheduling noise and does not count toward the total stall time, in milliseconds. */
+const MIN_STALL_MS = 100;
+
 /** Maximum number of characters of a command line to include in a report. */
 const MAX_COMMAND_CHARS = 200;
 
 /**
  * Monitors the machine's load and its UDP sockets for the lifetime of a network. Create it before the network starts.
+ * The grader also uses it without a network, to monitor builds and workers.
  */
 export class MachineMonitor {
   private readonly sockets = new SocketDropCounter((port) => this.ownerOf(port));
@@ -44,9 +48,13 @@ export class MachineMonitor {
   private engine: Engine | undefined;
   private eventLoop: EventLoopLag | undefined;
   private sampleCount = 0;
+  private stalledMs = 0;
 
-  /** @param ackTimeout The network's acknowledgment timeout, in milliseconds. */
-  constructor(private readonly ackTimeout: number) {
+  /**
+   * @param deadline The shortest deadline that a stall could cause a program to miss, in milliseconds. For a network,
+   *   this is the acknowledgment timeout.
+   */
+  constructor(private readonly deadline: number) {
     measureSlowdown(); // The first call calibrates the benchmark.
   }
 
@@ -56,15 +64,16 @@ export class MachineMonitor {
    * @param onSample Called every `SAMPLE_INTERVAL_MS`. `isStalled` is true if the timer fired so late that the nodes
    *   cannot be expected to meet their deadlines.
    */
-  start(engine: Engine, onSample: (isStalled: boolean) => void): void {
+  start(engine?: Engine, onSample: (isStalled: boolean) => void = () => {}): void {
     this.engine = engine;
     this.sockets.sample();
     this.eventLoop = new EventLoopLag(SAMPLE_INTERVAL_MS, (late) => {
       addSample(this.timerLags, late);
+      if (late > MIN_STALL_MS) this.stalledMs += late;
       if (this.sampleCount % SAMPLES_PER_BENCHMARK === 0) addSample(this.slowdowns, measureSlowdown());
       this.cpuMonitor.readNext(performance.now());
       if (this.sampleCount++ % SAMPLES_PER_SOCKET_CHECK === 0) this.sockets.sample();
-      onSample(late > OVERLOAD_THRESHOLDS.late * this.ackTimeout);
+      onSample(late > OVERLOAD_THRESHOLDS.late * this.deadline);
     });
   }
 
@@ -75,7 +84,7 @@ export class MachineMonitor {
    */
   report(isFlooded: boolean): MachineReport {
     this.sockets.sample();
-    const { names } = this.engine as Engine;
+    const names = this.engine?.names ?? [];
     const nodes = Object.fromEntries([...this.sockets.nodes].map(([node, drops]) => [names[node] as string, drops]));
     const { starvation, busyPids } = this.cpuMonitor.report();
     const [pressure, ticks] = [readCpuPressure(), readCpuTicks()];
@@ -95,7 +104,20 @@ export class MachineMonitor {
       busyProcesses: busyPids.map(describeProcess),
       drops: { proxy: this.sockets.proxy, nodes },
     };
-    return { ...machine, overloadReasons: findOverloadReasons(machine, this.ackTimeout, isFlooded) };
+    return { ...machine, overloadReasons: findOverloadReasons(machine, this.deadline, isFlooded) };
+  }
+
+  /** Describes the stalls so far if they add up to enough time to explain a missed deadline. */
+  describeStalls(): string | undefined {
+    return canStallExplain(this.stalledMs, this.deadline)
+      ? `it stalled for ${Math.round(this.stalledMs)} ms in total`
+      : undefined;
+  }
+
+  /** Returns the total stall time in milliseconds, or undefined if the report shows another kind of overload too. */
+  measureStalls(report: MachineReport, isFlooded: boolean): number | undefined {
+    const others = findOverloadReasons(report, Number.POSITIVE_INFINITY, isFlooded);
+    return others.length === 0 ? Math.max(this.stalledMs, report.timerLag.max) : undefined;
   }
 
   stop(): void {
@@ -103,7 +125,8 @@ export class MachineMonitor {
   }
 
   private ownerOf(port: number): SocketOwner | undefined {
-    const engine = this.engine as Engine;
+    const { engine } = this;
+    if (engine === undefined) return undefined;
     if (engine.nodeOf({ host: '127.0.0.1', port }) !== undefined) return 'proxy';
     const node = engine.names.findIndex((_, each) => portOf(engine.gossipAddress(each)) === port);
     return node < 0 ? undefined : node;
@@ -258,6 +281,11 @@ const OVERLOAD_THRESHOLDS = {
    */
   starvation: 0.5,
 } as const;
+
+/** Returns whether stalls with a total length of `stalledMs` can explain why a program missed `missedMs` of time. */
+export function canStallExplain(stalledMs: number, missedMs: number): boolean {
+  return stalledMs > OVERLOAD_THRESHOLDS.late * missedMs;
+}
 
 /**
  * Returns the reasons why the machine was too overloaded for nodes to meet their deadlines, or an empty array.
