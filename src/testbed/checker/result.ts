@@ -258,6 +258,8 @@ export function measureMiss(assertion: Assertion, run: RecordedRun): number {
   if (deadline === undefined) return 0;
   const { to, acceptsGaps, within = Infinity, by = Infinity } = deadline;
   const { durationMs: end } = run.report();
+  // If the nodes published nothing, they missed the whole run.
+  if (run.recorder.deliveryTable.published.length === 0) return end;
   let shortest = Infinity;
   for (const { published, age } of expectedDeliveries(run, to, acceptsGaps)) {
     const missed = age === undefined ? end - published : age - Math.min(within, by - published);
