@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitepress';
 import { findDeadLinks } from './dead-links.mjs';
-import { home } from './home.mjs';
+import { createHome } from './home.mjs';
+import { explicitHeadingIds, inlineCode, labelTableCells } from './markdown.mjs';
 import { copyLinkedFiles, repositoryLinks } from './repository-links.mjs';
 import { search } from './search.mjs';
 import { checkSidebar, createSidebar } from './sidebar.mjs';
@@ -31,18 +32,17 @@ export default defineConfig({
     anchor: { slugify },
     attrs: { disable: true }, // Braces are ordinary text on GitHub.
     config(md) {
-      md.use(repositoryLinks, base);
-      // Keep Vue from evaluating `{{ }}` in inline code.
-      md.renderer.rules.code_inline = (tokens, index) =>
-        `<code v-pre>${md.utils.escapeHtml(tokens[index].content)}</code>`;
+      md.use(repositoryLinks, base).use(explicitHeadingIds).use(inlineCode).use(labelTableCells);
     },
   },
   vite: { build: { chunkSizeWarningLimit: 4_000 } }, // The search index is one large chunk that loads on demand.
-  transformPageData({ relativePath, frontmatter }) {
-    if (relativePath === 'index.md') Object.assign(frontmatter, home);
+  async transformPageData({ relativePath, frontmatter }, { siteConfig }) {
+    if (relativePath === 'index.md') Object.assign(frontmatter, await createHome(siteConfig));
     if (relativePath === 'getting-started/playground.md')
       Object.assign(frontmatter, { playground: true, aside: false });
-    if (relativePath.endsWith('-client.md')) frontmatter.outline = [2, 3];
+    if (/(-client|-types|reference\/settings)\.md$/.test(relativePath)) frontmatter.outline = [2, 3];
+    if (relativePath.startsWith('reference/cli/'))
+      frontmatter.outline = relativePath.endsWith('/network.md') ? 2 : [2, 3];
   },
   buildEnd({ outDir }) {
     copyLinkedFiles(outDir);

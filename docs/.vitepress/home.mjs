@@ -1,12 +1,33 @@
 // The banner of the home page. It is not front matter in README.md, because GitHub would show that as a table.
-export const home = {
+import { createMarkdownRenderer } from 'vitepress';
+
+/** The lines are short enough for a phone. */
+const EXAMPLES = `
+\`\`\`sh
+peerster network up --nodes 24
+\`\`\`
+
+\`\`\`python
+def test_gossip(peerster_network):
+    net = peerster_network("ring", nodes=4)
+    n1, n2, n3, n4 = net
+    n2.kill()
+    n3.await_message(n1.send("hello"))
+\`\`\`
+`;
+
+/** Returns the front matter of the home page. The theme shows `examples` and a screenshot in the banner. */
+export async function createHome({ srcDir, markdown, site, logger }) {
+  const md = await createMarkdownRenderer(srcDir, markdown, site.base, logger);
+  return { ...HOME, examples: md.render(EXAMPLES) };
+}
+
+const HOME = {
   layout: 'home',
   title: 'Documentation',
   hero: {
-    name: 'Peerster',
     text: 'Gossip nodes that you control over gRPC',
     tagline: 'Run one node on UDP, or test a whole network with partitions, packet loss and crashes.',
-    image: { src: '/logo.svg', alt: 'A message spreads from one node to its peers' },
     actions: [
       { theme: 'brand', text: 'Get started', link: '/getting-started/quickstart' },
       { theme: 'alt', text: 'Try it in your browser', link: '/getting-started/playground' },
