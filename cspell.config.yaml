@@ -13,6 +13,7 @@ ignorePaths:
   - proto/{google,grpc}
   - clients/go/peersterv1*
   - clients/python/src/peerster/{v1,v1alpha,sync}
+  - docs/reference/api/**
   - docs/reference/{api,vectors,*-client}.md
   - docs/node_modules
   - cspell.config.yaml

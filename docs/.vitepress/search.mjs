@@ -16,7 +16,7 @@ function processTerm(term) {
 /** Ranks the task pages first. The generated references mention almost every term, often in a heading. */
 function boostDocument(id) {
   if (/\/reference\/(\w+-client|vectors)\./.test(id)) return 0.15;
-  if (/\/(design|studies)\/|\/reference\/(api|cli)\./.test(id)) return 0.3;
+  if (/\/(design|studies)\/|\/reference\/(api|cli)[./]/.test(id)) return 0.3;
   if (/\/(reference|write-a-node)\/|\/epfl-course/.test(id)) return 0.6;
   return 1;
 }

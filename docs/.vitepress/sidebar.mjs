@@ -44,8 +44,20 @@ const SECTIONS = {
 
 /** @param {string} page */
 function linksIn(page) {
-  const links = readFileSync(join(DOCS, page), 'utf8').matchAll(/\]\(([\w-]+\.md)\)/g);
-  return [...new Set([...links].map(([, name]) => name))];
+  const links = readFileSync(join(DOCS, page), 'utf8').matchAll(/\]\(([\w/-]+\.md)[#)]/g);
+  return [...new Set([...links].map(([, name = '']) => name))];
+}
+
+/**
+ * Returns the generated pages below an entry page, in the order in which the entry page links to them.
+ *
+ * @param {string} page
+ */
+function subpagesOf(page) {
+  const [, name] = /^reference\/(api|cli)\.md$/.exec(page) ?? [];
+  if (name === undefined) return [];
+  const links = linksIn(page).filter((link) => link.startsWith(`${name}/`));
+  return links.map((link) => `reference/${link}`);
 }
 
 /** @returns {string[]} The Markdown pages below docs/, relative to that directory. */
@@ -60,7 +72,7 @@ export function listPages(directory = '') {
 
 /** Returns a message for each page that is missing from the sidebar and for each entry that has no page. */
 export function checkSidebar(pages = listPages()) {
-  const listed = ['README.md', ...Object.values(SECTIONS).flat()];
+  const listed = ['README.md', ...Object.values(SECTIONS).flat()].flatMap((page) => [page, ...subpagesOf(page)]);
   return [
     ...pages.filter((page) => !listed.includes(page)).map((page) => `${page} is missing from the sidebar`),
     ...listed.filter((page) => !pages.includes(page)).map((page) => `${page} is in the sidebar but does not exist`),
@@ -75,9 +87,14 @@ export function createSidebar() {
   }));
 }
 
-/** @param {string} page */
+/**
+ * @param {string} page
+ * @returns {object}
+ */
 function createItem(page) {
   const [, title] = /^# (.+)$/m.exec(readFileSync(join(DOCS, page), 'utf8')) ?? [];
   if (title === undefined) throw new Error(`${page} has no H1 heading`);
-  return { text: title.replaceAll('`', ''), link: `/${page.replace(/(README)?\.md$/, '')}` };
+  const item = { text: title.replaceAll('`', ''), link: `/${page.replace(/(README)?\.md$/, '')}` };
+  const items = subpagesOf(page).map(createItem);
+  return items.length === 0 ? item : { ...item, items, collapsed: true };
 }

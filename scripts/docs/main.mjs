@@ -5,6 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { apiReference } from './api.mjs';
 import { cliReference } from './cli.mjs';
+import { addCrossLinks } from './cross-links.mjs';
 import { gradingSchema } from './grading-file.mjs';
 import { guideDiagrams } from './guide.mjs';
 import { networkFileReference, networkSchema } from './network-file.mjs';
@@ -14,13 +15,17 @@ import { vectorsReference } from './vectors.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 
+const pages = addCrossLinks({
+  ...apiReference(),
+  ...(await cliReference()),
+  'docs/reference/network-file.md': networkFileReference(),
+  'docs/reference/settings.md': await settingsReference(),
+});
+
 await updateFiles({
-  'docs/reference/api.md': apiReference,
-  'docs/reference/cli.md': cliReference,
+  ...Object.fromEntries(Object.entries(pages).map(([path, text]) => [path, () => text])),
   'docs/grading.schema.json': gradingSchema,
-  'docs/reference/network-file.md': networkFileReference,
   'docs/network.schema.json': networkSchema,
-  'docs/reference/settings.md': settingsReference,
   'docs/reference/vectors.md': vectorsReference,
   ...guideDiagrams,
 });

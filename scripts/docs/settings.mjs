@@ -7,13 +7,19 @@ const formatNumber = (number) =>
   Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
 /** @param {[string, import('../../src/core/protocol/settings.js').SettingDefinition]} entry */
-function settingRow([name, definition]) {
+function formatSetting([name, definition]) {
   const { type, description, default: value, strategy } = definition;
   const kind = type === 'integer' ? `${type} (${definition.unit})` : type;
   const range =
     type === 'boolean' ? 'true or false' : `${formatNumber(definition.min)} to ${formatNumber(definition.max)}`;
   const note = strategy === undefined ? '' : ` Applies only with \`strategy: ${strategy}\`.`;
-  return `| \`${name}\` | ${formatNumber(value)} | ${kind} | ${range} | ${description}${note} |`;
+  const unit = { duration: ' ms', size: ' bytes' }[type] ?? '';
+  return `### \`${name}\`\n\n${description}${note}\n\n**Default:** ${formatNumber(value)}${unit} · **Type:** ${kind} · **Range:** ${range}${unit}`;
+}
+
+function formatLimit(name, value, description, message) {
+  const log = message === undefined ? '' : `<br>\n**Log message:** ${message}`;
+  return `### \`${name}\`\n\n${description}\n\n**Value:** ${formatNumber(value)}${log}`;
 }
 
 /** Extracts the doc comment of each limit from `source`, keyed by the limit's name. */
@@ -137,9 +143,7 @@ network file. The GetNode RPC returns the values that a node uses.
 Units and percentages apply to flags and network files. The library takes numbers and booleans. The gRPC API and the
 stdio protocol carry every setting as a number, with 1 for true and 0 for false.
 
-| Name | Default | Type | Range | Description |
-| --- | --: | --- | --- | --- |
-${Object.entries(SETTING_DEFINITIONS).map(settingRow).join('\n')}
+${Object.entries(SETTING_DEFINITIONS).map(formatSetting).join('\n\n')}
 
 ## Limits
 
@@ -147,19 +151,14 @@ Limits cap a node's memory use and response sizes, regardless of what peers and 
 \`apiConnections\`, use \`--max-connections\`, its environment variable, or the \`maxConnections\` option of
 \`EmbeddedNode.open\`. To change any other limit, edit \`src/core/protocol/limits.ts\` and rebuild.
 
-When a process reaches a limit, it logs the message in the last column and increments
+When a process reaches a limit, it logs that limit's message and increments
 \`peerster_limit_reached_total\` (see [Watch the limits](../guides/monitoring.md#watch-the-limits)). A caller receives
 the error in parentheses. The limits without a message are not reported in this way. They set the size of a batch or a
 cache, define which packets are valid, or restrict what a node sends on behalf of other nodes.
 
-| Name | Value | Description | Log message |
-| --- | --: | --- | --- |
 ${Object.entries(LIMITS)
-  .map(
-    ([name, value]) =>
-      `| \`${name}\` | ${formatNumber(value)} | ${comments.get(name) ?? ''} | ${LIMIT_EFFECTS[name] ?? ''} |`,
-  )
-  .join('\n')}
+  .map(([name, value]) => formatLimit(name, value, comments.get(name) ?? '', LIMIT_EFFECTS[name]))
+  .join('\n\n')}
 
 ## Memory
 

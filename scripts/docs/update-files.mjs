@@ -1,4 +1,5 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 
 /**
  * Rewrites the generated files that are out of date. `generators` maps each path to a function that returns its text.
@@ -11,7 +12,9 @@ export async function updateFiles(generators) {
     const text = await generate();
     if (existsSync(file) && readFileSync(file, 'utf8') === text) continue;
     stale.push(file);
-    if (!checkOnly) writeFileSync(file, text);
+    if (checkOnly) continue;
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
   }
   if (!checkOnly) console.log(stale.length > 0 ? `updated ${stale.join(', ')}` : 'generated files are up to date');
   else if (stale.length > 0) {

@@ -1,13 +1,14 @@
-// Checks the generated command-line reference (docs/reference/cli.md) and the `peerster` commands in the other
+// Checks the generated command-line reference (docs/reference/cli) and the `peerster` commands in the other
 // documents.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { codeBlocksIn } from '../support/code-blocks.js';
 
-const LINES = readFileSync(join(ROOT, 'docs/reference/cli.md'), 'utf8').split('\n');
+const PAGES = ['cli.md', ...readdirSync(join(ROOT, 'docs/reference/cli')).map((name) => `cli/${name}`)];
+const LINES = PAGES.flatMap((page) => readFileSync(join(ROOT, 'docs/reference', page), 'utf8').split('\n'));
 /** Maximum length of an example, in characters. Longer lines wrap in most terminals. */
 const MAX_LINE_LENGTH = 110;
 
@@ -17,17 +18,24 @@ test('the help text never shows [object Object], undefined or NaN as a default v
 
 test('the help text lists all choices of an enumerated option', () => {
   expect(LINES.join(' ').replaceAll(/ +/g, ' ')).toContain(
-    '--kind <kind> show only messages of this kind (choices: rumor, simple, private, gap)',
+    '`--kind <kind>` Show only messages of this kind (choices: rumor, simple, private, gap)',
   );
 });
 
 test('every example in the help text fits on one terminal line', () => {
-  const examples = LINES.filter((line) => /^ {2,}peerster /.test(line));
+  const examples = LINES.filter((line) => /^ *peerster /.test(line)).map((line) => `  ${line}`); // As indented in the help.
   expect(examples.length).toBeGreaterThan(50);
   expect(examples.filter((line) => line.length > MAX_LINE_LENGTH)).toEqual([]);
 });
 
-/** Maps each command name to its `--help` text. */
+test('every flag has a heading with a unique anchor', () => {
+  const anchors = LINES.flatMap((line) => /^#### <a id="(.+?)">/.exec(line)?.[1] ?? []);
+  expect(anchors).toEqual(expect.arrayContaining(['peerster-node--name', 'peerster-network-up--nodes']));
+  expect(anchors).toEqual([...new Set(anchors)]);
+  expect(LINES.filter((line) => /^(\w+ )*(options|flags)( \[.*\])?:$/i.test(line))).toEqual([]);
+});
+
+/** Maps each command name to its section of the reference. */
 const HELP = new Map(
   LINES.join('\n')
     .split(/^#+ `peerster /m)
@@ -56,7 +64,7 @@ function findUnknownOptions(line: string): readonly string[] {
   if (help === undefined) return words[0]?.startsWith('-') ? [] : [line];
   const options = words.filter((word) => /^--?[a-zA-Z]/.test(word)).map((word) => word.split('=')[0] as string);
   return options
-    .filter((option) => !new RegExp(`(^|[ ,[(])${option}\\b(?!-)`, 'm').test(help))
+    .filter((option) => !new RegExp(`(^|[ ,[(\`])${option}\\b(?!-)`, 'm').test(help))
     .map((option) => `${option} in ${line}`);
 }
 
