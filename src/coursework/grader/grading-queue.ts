@@ -386,17 +386,17 @@ export async function runMonitored<T>(
   classify: (result: T) => FailureKind = () => undefined,
 ): Promise<T> {
   const monitor = new MachineMonitor(limit);
-  const checkMachine = (kind: FailureKind): void => {
+  const checkMachine = (kind: FailureKind, cause?: unknown): void => {
     if (kind === undefined) return;
     const reason =
       monitor.describeStalls() ?? (kind === 'timeout' ? monitor.report(false).overloadReasons[0] : undefined);
     if (reason !== undefined)
-      throw new Error(`a program failed while the machine was overloaded (${reason}); ${OVERLOAD_ADVICE}`);
+      throw new Error(`a program failed while the machine was overloaded (${reason}); ${OVERLOAD_ADVICE}`, { cause });
   };
   monitor.start();
   try {
     const result = await step().catch((error: unknown) => {
-      if (error instanceof PeersterError && error.metadata['timedOut'] !== undefined) checkMachine('timeout');
+      if (error instanceof PeersterError && error.metadata['timedOut'] !== undefined) checkMachine('timeout', error);
       throw error;
     });
     checkMachine(classify(result));
@@ -442,14 +442,18 @@ async function buildAndRun(
     return { steps, ...mergeObservations(before, observed) };
   } catch (error) {
     if (signal.aborted) throw error;
-    const { message } = error as Error;
+    const { message, cause = error } = error as Error;
     const isProgramError =
       error instanceof PeersterError &&
       (error.code === 'PROGRAM_FAILED' || (error.code === 'INVALID_REQUEST' && error.metadata['system'] === undefined));
-    const fault = isProgramError ? await builder.findMachineFault(program, error) : message;
+    // A download that timed out on an overloaded machine can still reveal a network outage.
+    const silent = cause instanceof PeersterError && cause.metadata['silent'] !== undefined ? cause : undefined;
+    const suspect = isProgramError ? error : silent;
+    const diagnosis = suspect && (await builder.findMachineFault(program, suspect));
+    const fault = isProgramError ? diagnosis : (diagnosis ?? message);
     signal.throwIfAborted();
-    if (fault !== undefined && isProgramError && error.metadata['silent'] !== undefined)
-      Object.assign(outage, { fault, until: performance.now() + OUTAGE_BACKOFF_MS });
+    if (diagnosis !== undefined && silent !== undefined)
+      Object.assign(outage, { fault: diagnosis, until: performance.now() + OUTAGE_BACKOFF_MS });
     const origin =
       given.node !== '' || given.client !== undefined || given.build.length > 0 ? 'configured' : 'detected';
     const details: PeersterError['metadata'] = fault === undefined && isProgramError ? error.metadata : {};
