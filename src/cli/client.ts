@@ -111,7 +111,7 @@ with the client from the EPFL course (CS-438).
 const CLIENT_NOTES = `Valid flag combinations:
   -msg                        publish a rumor to all nodes
   -msg -dest                  send a private message
-  -file or -index              share a file
+  -file or -index             share a file
   -file -request [-dest]      download a file
   -keywords [-budget]         search for files
 

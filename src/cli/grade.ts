@@ -80,9 +80,9 @@ changed submissions. See docs/guides/grading.md for the instructor's guide and
 docs/reference/grading-file.md for how points are assigned.
 
 Exit status: 0 all submissions graded; 1 interrupted; 2 usage error; 3 a submission
-needs review because the machine was overloaded, a dependency is missing, or the
-build commands could not be detected. grades.csv marks these submissions, and the
-next run retries them.`;
+has no grade, for example because the machine was overloaded, a dependency is
+missing, or the build commands could not be detected. Follow the advice in the
+"needs review" column of grades.csv, then run the command again.`;
 
 const gradeSubmissions = commanderCommand((io: Io) =>
   new Parser('peerster grade')
@@ -92,7 +92,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .argument('<dir...>', 'directories or archives that contain submissions')
     .option(
       '--grading <file>',
-      'grading file that defines the networks, checks and points (default: points from three networks, feedback from peerster conform)',
+      'grading file that defines the networks, checks and points (default: 100 points for gossip in homework 1, otherwise 50 for gossip and 50 for the later features)',
     )
     .addOption(
       new Option(
