@@ -130,6 +130,12 @@ const CHECKS = {
     usage: '[--quick] [--jobs=4] [VARIANT]...',
     script: 'scripts/verify/grading/variants.mjs',
   },
+  'docs-overflow': {
+    summary: 'Builds the documentation site, and checks that no page or table is too wide for a desktop or a phone.',
+    duration: 'minutes',
+    requires: 'Chromium, Go, Python',
+    script: 'scripts/verify/docs-overflow.mjs',
+  },
   containers: {
     summary: 'Tests the image, the Compose file, and backup and restore from examples/containers.',
     duration: 'minutes',

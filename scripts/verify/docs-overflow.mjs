@@ -1,9 +1,10 @@
-// Checks in a browser that every page of the built site fits a desktop window and a phone.
+// Builds the documentation site and checks in a browser that every page fits a desktop window and a phone.
 //
-//   node scripts/docs/overflow.mjs [PAGE...]   run after `make docs`; checks all pages by default
+//   node scripts/verify/docs-overflow.mjs
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { launchBrowser } from '../lib/browser.mjs';
+import { runStep } from '../lib/run-step.mjs';
 
 const WIDTHS = [1440, 390];
 
@@ -27,8 +28,7 @@ const MEASURE = `document.fonts.ready.then(() => {
  * @param {string} base The URL path that serves the directory.
  */
 async function findOverflow(directory, base = '/') {
-  const pages = process.argv.slice(2);
-  const files = pages.length > 0 ? pages : readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   const browser = await launchBrowser();
   try {
     const page = await browser.newPage();
@@ -51,6 +51,7 @@ async function findOverflow(directory, base = '/') {
   }
 }
 
+runStep(['make', '--no-print-directory', 'docs']);
 const problems = await findOverflow('.cache/site', process.env.PEERSTER_DOCS_BASE);
 console.log(problems.length === 0 ? 'no overflow found' : problems.join('\n'));
 process.exitCode = problems.length === 0 ? 0 : 1;
