@@ -179,7 +179,10 @@ function alignmentAttribute(isText: boolean | undefined): string {
   return isText === true ? ' class="text"' : '';
 }
 
-/** Inline script that sorts and filters the preceding table. Any button with a `data-filter` attribute sets the filter. */
+/**
+ * Inline script that sorts and filters the preceding table. Any button with a `data-filter` attribute sets the filter.
+ * A page may have several tables, so each copy of the script must be enclosed in its own block.
+ */
 const SCRIPT = `
 const [table, field, shown] = ['table', 'input', '[role=status]'].map((each) => document.currentScript.previousElementSibling.querySelector(each));
 const [body] = table.tBodies, heads = [...table.tHead.rows[0].cells];
