@@ -113,11 +113,8 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
 export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
   const { usesPeersterProtocol: isOurs, times } = COURSES_BY_YEAR[year];
   const gossipPoints = homework > 1 ? 50 : 100;
-  const features = isOurs
-    ? `conformance: true${FEATURE_POINTS_YAML[homework] ?? ''}`
-    : homework > 1
-      ? DOWNLOAD_NETWORKS_YAML
-      : '';
+  const downloadNetworks = homework > 1 ? DOWNLOAD_NETWORKS_YAML : '';
+  const features = isOurs ? `conformance: true${FEATURE_POINTS_YAML[homework] ?? ''}` : downloadNetworks;
   const common = `
       profile: ${year}
       nodes: 10
