@@ -119,13 +119,14 @@ describe('readLinkQuality and findFaults', () => {
     const network = buildModel({
       links: LINKS,
       faults: [
-        { kind: { case: 'loss', value: 0.3 }, selection: between },
+        { id: 'extra-1', kind: { case: 'loss', value: 0.3 }, selection: between },
         {
+          id: 'extra-2',
           kind: { case: 'delay', value: { distribution: { case: 'constant', value: { nanos: 5_000_000 } } } },
           selection: between,
         },
-        { kind: { case: 'loss', value: 0.7 } },
-        { kind: { case: 'loss', value: 0.9 }, selection: { ...between, oneWay: true } },
+        { id: 'extra-3', kind: { case: 'loss', value: 0.7 } },
+        { id: 'extra-4', kind: { case: 'loss', value: 0.9 }, selection: { ...between, oneWay: true } },
       ],
     });
     expect(readLinkQuality(network, ['B', 'A'])).toEqual({ loss: 0.3, delay: 5 });
@@ -204,13 +205,13 @@ describe('network commands', () => {
   });
 
   test("setLinkQuality replaces a link's previous packet loss fault", async () => {
-    const loss = { kind: { case: 'loss' as const, value: 0.3 }, selection: between };
+    const loss = { id: 'extra-1', kind: { case: 'loss' as const, value: 0.3 }, selection: between };
     const { session, calls } = fakeSession(buildModel({ links: LINKS, faults: [loss, cutBetween('A', 'B')] }));
     await setLinkQuality(session, ['A', 'B'], { loss: 0.5, delay: 0 });
-    const added = { kind: { case: 'loss', value: 0.5 }, selection: between };
+    const added = { id: expect.stringMatching(/^extra-\d+$/), kind: { case: 'loss', value: 0.5 }, selection: between };
     expect(calls).toEqual([
       ['addFaults', { network: 'net', faults: [added] }],
-      ['healFaults', { network: 'net', ids: ['fault-0'] }],
+      ['healFaults', { network: 'net', ids: ['extra-1'] }],
     ]);
   });
 
@@ -222,6 +223,14 @@ describe('network commands', () => {
     await setLinkQuality(session, undefined, { loss: 0.1, delay: 5 });
     expect(session.statusText.value).toBe('All links: 37% packet loss and 2005 ms mean delay.');
     expect(calls.map(([name]) => name)).toEqual(['addFaults']);
+  });
+
+  test('setLinkQuality neither copies nor heals a fault from a timeline or from another client', async () => {
+    const model = buildModel({ links: LINKS, faults: [{ kind: { case: 'loss', value: 0.3 } }] });
+    const { session, calls } = fakeSession(model);
+    await setLinkQuality(session, undefined, { ...readLinkQuality(model, undefined), delay: 5 });
+    expect(calls).toMatchObject([['addFaults', { faults: [{ kind: { case: 'delay' } }] }]]);
+    expect(session.statusText.value).toBe('All links: 30% packet loss and 5 ms delay.');
   });
 
   test('setLinkQuality displays the notes about faults without effect', async () => {

@@ -207,11 +207,19 @@ export function findFaults({ changes, faultsById }: TopologyModel, between: Link
   return active.filter(({ selection }) => matchesScope(selection, between));
 }
 
-/** Returns the faults that the link form edits: independent packet loss and constant delay with exactly this scope. */
+/** ID prefix of the faults that the link form creates. The prefix identifies these faults after a page reload too. */
+const FORM_FAULT_PREFIX = 'extra-';
+
+/**
+ * Returns the faults that the link form created for exactly this scope. The form must not replace other faults,
+ * because a timer or a timeline may be due to heal them, and their replacements would never end.
+ */
 function findEditableFaults(network: TopologyModel, between: LinkScope): readonly Fault[] {
-  return findFaults(network, between).filter(
-    ({ kind }) => kind.case === 'loss' || (kind.case === 'delay' && kind.value.distribution.case === 'constant'),
-  );
+  return findFaults(network, between).filter(({ id }) => id.startsWith(FORM_FAULT_PREFIX));
+}
+
+function generateFaultId(): string {
+  return `${FORM_FAULT_PREFIX}${crypto.getRandomValues(new Uint32Array(1)).join('')}`;
 }
 
 /** Returns the packet loss and delay that `setLinkQuality` would replace. */
@@ -219,11 +227,11 @@ export function readLinkQuality(network: TopologyModel, between: LinkScope): Lin
   return combineFaults(findEditableFaults(network, between));
 }
 
-/** Replaces the packet loss and constant delay that faults add to one link or to all links. */
+/** Replaces the packet loss and constant delay that the link form adds to one link or to all links. */
 export function setLinkQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
   const ids = findEditableFaults(model, between).map(({ id }) => id);
-  const faults = toFaults(quality).map((kind) => ({ kind, selection: toSelection(between) }));
+  const faults = toFaults(quality).map((kind) => ({ id: generateFaultId(), kind, selection: toSelection(between) }));
   // The result is computed in advance, because the model may receive the new faults before the old faults have healed.
   const kept = model.faultsIn(model.changes).filter(({ id }) => !ids.includes(id));
   const result = describeQuality([...kept, ...faults.map((fault) => create(FaultSchema, fault))], between);
