@@ -197,12 +197,9 @@ function computeRequirementResult(
       note: 'the node does not meet this requirement, but the course does not require it; use --strict to treat this as a failure',
       evidence,
     };
-  const failure = results.find((result) => wasInterruptedByFailure(requirement, result))?.failures[0];
+  const [failure] = results.flatMap((result) => describeInterruption(requirement, result) ?? []);
   if (failure !== undefined)
-    return createSkippedResult(requirement, description, {
-      note: summarizeFailure(failure),
-      reason: { kind: 'crashed' },
-    });
+    return createSkippedResult(requirement, description, { note: failure, reason: { kind: 'crashed' } });
   const checkedBy = results.filter(({ check, passed }) => requirement in check.requirements && passed.has(requirement));
   const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
   const passedPassively = requirement in PASSIVELY_CHECKED_REQUIREMENTS && !wasSilent(requirement, results);
@@ -217,11 +214,14 @@ function createSkippedResult(requirement: Requirement, description: string, unch
 }
 
 /**
- * Returns whether the node or its client failed before this check could verify the requirement. If so, passing another
- * check is not enough, because each check may cover only part of the requirement.
+ * Describes the crash or rejected client command that prevented this check from verifying the requirement, if any.
+ * Passing another check is then not enough, because each check may cover only part of the requirement.
  */
-function wasInterruptedByFailure(requirement: Requirement, { check, failures, passed }: CheckResult): boolean {
-  return failures.length > 0 && requirement in check.requirements && !passed.has(requirement);
+function describeInterruption(requirement: Requirement, result: CheckResult): string | undefined {
+  const { check, failures, passed, unchecked } = result;
+  if (!(requirement in check.requirements) || passed.has(requirement)) return undefined;
+  if (failures[0] !== undefined) return summarizeFailure(failures[0]);
+  return unchecked?.reason?.kind === 'crashed' ? unchecked.note : undefined;
 }
 
 /** Returns whether the node printed no known line (for an output requirement) or sent no datagram in these checks. */

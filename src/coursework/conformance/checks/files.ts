@@ -52,7 +52,8 @@ const serveBlocksCheck: Check = {
 
 /**
  * Requests a metafile or chunk, and verifies that the data in the reply matches the hash. The request is repeated until
- * the reply deadline because the node may still be indexing the file.
+ * the reply deadline because the node may still be indexing the file. An empty reply means that the node does not have
+ * the block, so it counts as no reply.
  */
 async function requestBlock(
   harness: Harness,
@@ -67,7 +68,8 @@ async function requestBlock(
   while (harness.now < end) {
     ann.send(dataRequest('Ann', harness.name, 9, hash));
     const reply = await harness.waitFor(
-      () => ann.packetsOf('dataReply', mark).find(({ hashValue }) => bytesEqual(hashValue, hash)),
+      () =>
+        ann.packetsOf('dataReply', mark).find(({ hashValue, data }) => data.length > 0 && bytesEqual(hashValue, hash)),
       2 * POLL_INTERVAL_MS,
     );
     if (reply === undefined) continue;
@@ -79,7 +81,7 @@ async function requestBlock(
     requirement,
     ['a DataReply with the requested block', expectedPacket],
     harness.deadlines.reply,
-    'no DataReply',
+    'no DataReply with data',
   );
 }
 
