@@ -124,6 +124,19 @@ describe.concurrent('conformance checks of the Go node on sockets', requires('go
     expect(failed.map(({ requirement }) => requirement)).toEqual(['G5']);
   });
 
+  test('a node that forwards private messages does not pass M1 if its client cannot send them', async ({ expect }) => {
+    const options = { only: new Set<Requirement>(['M1']), attempts: 1 };
+    const { requirements } = await checkNode(`${directory}/Peerster`, 'false {text} {dest}', options);
+    expect(requirements).toMatchObject([{ requirement: 'M1', state: 'skipped', reason: { kind: 'crashed' } }]);
+  });
+
+  test('a node that shares nothing and sends empty replies fails F2', async ({ expect }) => {
+    const options = { only: new Set<Requirement>(['F2']), attempts: 1 };
+    const node = `${directory}/Peerster -mutant=answers-with-nothing`;
+    const { requirements } = await checkNode(node, 'true {text} {file}', options);
+    expect(requirements).toMatchObject([{ requirement: 'F2', state: 'failed' }]);
+  });
+
   describe('with a mutant', () => {
     test.for(MUTANTS)(
       'the conformance checker reports that a node with the injected bug %s violates requirement %s',
