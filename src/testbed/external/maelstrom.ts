@@ -382,7 +382,7 @@ export class BroadcastSet extends SelfReportedState {
    * Numbers that a `read` reply omitted shortly after they arrived. The request may have overtaken the datagram, so the
    * arrival is kept until another datagram contains the number or `STORE_GRACE_MS` has passed.
    */
-  private readonly doubtful = new Set<number>();
+  private readonly doubtful = new Set<unknown>();
 
   /**
    * Registers a message published at this node, and returns its ID and the number that represents it. As in Maelstrom,
