@@ -4,8 +4,10 @@ import { renderClassPage } from '../../../src/coursework/grader/pages.js';
 import { conformance, grading, submission } from '../../coursework/grader/submissions.js';
 import { test } from './browser.js';
 
-/** The requirements of a section share 10 points, so the scores have several decimal places. */
-const GRADING = grading('networks: []\nrequirements: { G: 10 }');
+/** The totals are 10, 8.75 and 7.5, which sort differently as text. Every requirement with points has a result. */
+const GRADING = grading(
+  'networks: []\nrequirements: { G1: 2.5, G2: 1.25, G3: 1.25, G4: 1.25, G5: 1.25, G6: 1.25, G7: 1.25 }',
+);
 const ALL_PASSED = {
   G1: 'passed',
   G2: 'passed',
