@@ -112,6 +112,7 @@ export function formatUnknownCommand(name: string): string {
   if (STOP_COMMANDS.includes(name))
     return `peerster: unknown command "${name}"; a node hands over its messages and leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n`;
   if (name === 'keys') return `peerster: unknown command "keys"; ${SIGNATURES_REMOVED}\n`;
+  if (name === 'kill') return 'peerster: unknown command "kill"; did you mean "network crash"?\n';
   const names = COMMANDS.map(([command]) => command);
   const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);
   return `peerster: unknown command "${name}"; ${suggestion === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${suggestion}"?`}\n`;

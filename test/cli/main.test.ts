@@ -43,6 +43,7 @@ describe('peerster', () => {
     ['nod', 'peerster: unknown command "nod"; did you mean "node"?\n'],
     ['mesages', 'peerster: unknown command "mesages"; did you mean "messages"?\n'],
     ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
+    ['kill', 'peerster: unknown command "kill"; did you mean "network crash"?\n'],
     ['partition', 'peerster: unknown command "partition"; did you mean "network partition"?\n'],
     [
       'leave',

@@ -35,6 +35,7 @@ describe('peerster network up', () => {
   test.each([
     [[], 'missing command; use "peerster network up"'],
     [['down'], "unknown command 'down'"],
+    [['kill', 'n1'], 'did you mean "crash"'],
   ])('peerster network %j exits with status 2 and a one-line error', async (args, message) => {
     const line = expect.stringMatching(new RegExp(`^peerster network: [^\n]*${message}[^\n]*\n$`));
     expect(await peerster('network', ...args)).toEqual([2, '', line]);

@@ -59,6 +59,8 @@ export const networkCommand: Command = Object.assign(
       throw new UsageError(
         'missing command; use "peerster network up" to start a network, "peerster network run" to run a network file, or --help to list all commands',
       );
+    // The client libraries call this operation `kill`, and a spelling suggestion would not find `crash`.
+    if (argv[0] === 'kill') throw new UsageError('unknown command "kill"; did you mean "crash"?');
     return networkSubcommands(argv, io);
   },
   { parser: networkSubcommands.parser },
