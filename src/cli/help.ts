@@ -96,7 +96,8 @@ Every option can also be set with an environment variable, for example
 PEERSTER_NETWORK_UP_NODES. Each command's help lists the variables commonly used
 in deployments. Options override variables, and empty variables are ignored.
 For a list option such as --public-url, separate the values with commas. For a
-repeatable option such as --set, the variable holds a single value.
+repeatable option such as --set, the variable holds a single value, except
+that the variable of --tag holds a comma-separated list.
 
 Exit status: 0 success, 1 failure, 2 usage error.
 `;

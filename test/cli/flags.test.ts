@@ -363,6 +363,11 @@ describe('the cluster flags of peerster node', () => {
     expect(flags.map((each) => parseNode(each).printsStatus)).toEqual([false, true, true, true]);
   });
 
+  test('treats each tag flag as one tag, and rejects a key with two values in the variable', () => {
+    expect(parseNode('-join=a:1 -tag=dn=cn=x,ou=y -tag=a=1 -tag=a=1').tags).toEqual({ dn: 'cn=x,ou=y', a: '1' });
+    expect(() => parseNode('-join=a:1', { PEERSTER_TAG: 'a=1,a=2' })).toThrow('tag "a" has two values');
+  });
+
   test('collects repeated seeds and tags from flags and variables', () => {
     const expected = { join: ['a:1', 'b:1', 'c:1'], tags: { roles: 'x,y', url: 'a=b' } };
     expect(parseNode('-join=a:1,b:1 -join=c:1 -tag=roles=x,y -tag=url=a=b')).toMatchObject(expected);
@@ -374,6 +379,7 @@ describe('the cluster flags of peerster node', () => {
     ['-join=a:1 -membership=false', '-join cannot be combined'],
     ['-tag=a=b', '-tag requires membership'],
     ['-join=a:1 -tag=worker', 'must be KEY=VALUE'],
+    ['-join=a:1 -tag=role=db -tag=role=web', 'tag "role" has two values'],
     ['-join=a:1 -simple', 'simple mode is not supported'],
   ] as const)('rejects "%s"', ([flags, error]) => {
     expect(() => parseNode(flags)).toThrow(error);

@@ -1,6 +1,6 @@
 // The commands for cluster membership: `peerster members`, `peerster join`, `peerster force-leave` and `peerster tags`.
 
-import { Argument, Option } from 'commander';
+import { Argument, Option, type Command as Parser } from 'commander';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { toMemberPredicate } from '../../api/messages/member-messages.js';
@@ -18,6 +18,7 @@ import { formatCount } from '../../text/format.js';
 import { collectValues, commanderCommand, parseTimeLimit } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';
+import { parseTags } from '../tags.js';
 import {
   JSON_OPTION,
   type NodeClientFlags,
@@ -50,25 +51,13 @@ export const membersCommand = commanderCommand((io) =>
     .addOption(new Option('--state <state...>', 'show only members in one of these states').choices(MEMBER_STATES))
     .option('--tag <key=value>', 'show only members with this tag (repeatable)', collectValues)
     .option('--watch', 'after the list, print each change until you press Ctrl-C; reconnects automatically')
-    .action((flags: MembersFlags) => {
+    .action((flags: MembersFlags, command: Parser) => {
+      const source = command.getOptionValueSource('tag') === 'env' ? 'env' : 'cli';
       const states = [flags.state ?? []].flat().map((state) => stringToEnum(MemberState, state));
-      const filter = { states, tags: parseTagArguments(flags.tag ?? []) };
+      const filter = { states, tags: parseTags(flags.tag ?? [], source) };
       return withNodeConnection(flags, (node) => (flags.watch ? printChanges : printMembers)(node, filter, flags, io));
     }),
 );
-
-/** Parses `KEY=VALUE` arguments. Throws UsageError if an argument is malformed or a key has two values. */
-function parseTagArguments(words: readonly string[]): Record<string, string> {
-  const tags = new Map<string, string>();
-  for (const word of words) {
-    const separator = word.indexOf('=');
-    if (separator < 1) throw new UsageError(`invalid tag "${word}": must be KEY=VALUE, for example role=worker`);
-    const [key, value] = [word.slice(0, separator), word.slice(separator + 1)];
-    if ((tags.get(key) ?? value) !== value) throw new UsageError(`tag "${key}" has two values; specify it only once`);
-    tags.set(key, value);
-  }
-  return Object.fromEntries(tags);
-}
 
 async function printMembers(node: Node, filter: MemberFilter, { json }: MembersFlags, io: Io): Promise<void> {
   const members = await node.members(filter);
@@ -202,6 +191,6 @@ function toTagsCall(action: string, words: readonly string[]): (node: Node) => P
   // Listing does not use UpdateTags, which would require the write scope.
   if (action === 'list') return async (node) => (await node.members()).find(({ local }) => local)?.tags ?? {};
   if (action === 'remove') return (node) => node.updateTags({}, { remove: words });
-  const tags = parseTagArguments(words);
+  const tags = parseTags(words);
   return (node) => node.updateTags(tags);
 }

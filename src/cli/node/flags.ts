@@ -28,6 +28,7 @@ import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js'
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
 import { type Flag, type FlagGroups, type FlagValues, parseInteger, type RemovedFlags } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
+import { parseTags } from '../tags.js';
 
 export const NODE_FLAG_GROUPS: FlagGroups = {
   'Gossip flags': [
@@ -356,7 +357,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     join: splitAddresses(values.getAll('join')).map((address) => address.trim()),
     clusterKey: toAbsolute(values.get('cluster-key')),
     membership: values.get('membership') === undefined ? undefined : values.isEnabled('membership'),
-    tags: parseTags(values),
+    tags: parseTags(values.getAll('tag'), values.isOnCommandLine('tag') ? 'cli' : 'env'),
   };
   const { cluster, membership } = withUsageErrors(() => resolveClusterOptions(requested, peers.length > 0));
   const parsed: NodeArguments = {
@@ -420,22 +421,6 @@ function checkStorageFlags(values: FlagValues): void {
 /** Splits comma-separated lists of addresses and drops the empty items. */
 function splitAddresses(lists: readonly string[]): string[] {
   return lists.flatMap((list) => list.split(',')).filter((address) => address.trim() !== '');
-}
-
-/**
- * Parses the tags. The last value of a key wins. A value can contain commas, so the environment variable is split only
- * at commas that are followed by another `KEY=`.
- */
-function parseTags(values: FlagValues): Record<string, string> {
-  const given = values.getAll('tag');
-  const pairs = values.isOnCommandLine('tag') ? given : given.flatMap((list) => list.split(/,\s*(?=[^,=]+=)/));
-  return Object.fromEntries(
-    pairs.map((pair) => {
-      const at = pair.indexOf('=');
-      if (at < 1) throw new UsageError(`invalid -tag value "${pair}": must be KEY=VALUE, for example -tag=role=worker`);
-      return [pair.slice(0, at), pair.slice(at + 1)];
-    }),
-  );
 }
 
 function parseUi(values: FlagValues): NodeArguments['ui'] {
