@@ -6,7 +6,7 @@
 //
 // A correct variant is tested both with `peerster conform` and in a network with packet loss and a partition.
 import { execFile, spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -57,16 +57,16 @@ function startCpuLoad() {
   return stop;
 }
 
-/** Runs `peerster` with its `--json` report written to a file, and resolves to the parsed report. */
+/** Runs `peerster`, saves its `--json` report in the results directory, and resolves to the parsed report. */
 async function runPeerster(name, argv) {
-  const json = `${RESULTS}/${name}.json`;
-  const args = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
+  const args = [`${root}dist/peerster.cjs`, ...argv];
   const options = { maxBuffer: 2 ** 28 };
-  const errors = await new Promise((resolve) =>
-    execFile(process.execPath, args, options, (_, __, stderr) => resolve(stderr)),
+  const [json, errors] = await new Promise((resolve) =>
+    execFile(process.execPath, args, options, (_, stdout, stderr) => resolve([stdout, stderr])),
   );
+  writeFileSync(`${RESULTS}/${name}.json`, json);
   try {
-    return JSON.parse(readFileSync(json, 'utf8'));
+    return JSON.parse(json);
   } catch {
     throw new Error(`${name}: ${errors}`);
   }

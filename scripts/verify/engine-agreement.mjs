@@ -6,9 +6,8 @@
 // With --check, the script fails if a run fails or if the median of a metric in CHECKED_METRICS differs from the
 // emulated result by more than 10%.
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { cpus, loadavg, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { cpus, loadavg } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
@@ -43,22 +42,16 @@ const REPORTED_METRICS = [
 
 /** @typedef {[key: string, label: string, decimals: number]} Metric */
 
-const directory = mkdtempSync(join(tmpdir(), 'peerster-agree-'));
 const results = new Map();
 const loads = [];
-try {
-  for (const file of FILES) {
-    // Run the engines one at a time so that they do not compete for CPU time.
-    for (const engine of ENGINES) await measure(file, engine);
-  }
-} finally {
-  rmSync(directory, { recursive: true });
+for (const file of FILES) {
+  // Run the engines one at a time so that they do not compete for CPU time.
+  for (const engine of ENGINES) await measure(file, engine);
 }
 const failureCount = report();
 if (values.check && failureCount > 0) process.exitCode = 1;
 
 async function measure(file, engine) {
-  const out = join(directory, `${engine}.json`);
   const argv = [
     'dist/peerster.cjs',
     'network',
@@ -69,11 +62,10 @@ async function measure(file, engine) {
     '--runs',
     values.runs,
     '--json',
-    out,
   ];
-  let failure = '';
-  await execute('node', argv, { maxBuffer: 2 ** 26 }).catch((error) => (failure = error.stderr.trim()));
-  const text = readFileSync(out, 'utf8');
+  const result = await execute('node', argv, { maxBuffer: 2 ** 28 }).catch((error) => error);
+  const failure = result.code === undefined ? '' : result.stderr.trim();
+  const text = result.stdout;
   if (text === '') throw new Error(failure);
   if (failure !== '') console.error(failure);
   loads.push(Math.round(loadavg()[0]));

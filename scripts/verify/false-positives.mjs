@@ -6,7 +6,7 @@
 //
 // A higher concurrency finishes sooner but adds to the background load.
 import { execFile, spawn } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
@@ -79,16 +79,16 @@ async function runSeeds(load, seed, count) {
     '--runs',
     count,
     '--json',
-    json,
   ];
-  try {
-    await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 26 });
-  } catch (error) {
-    // Exit statuses 1 (FAIL) and 3 (INVALID) are normal results rather than errors. The details are in the JSON file.
-    if (error.code !== 1 && error.code !== 3) throw error;
-    if (readFileSync(json, 'utf8') === '') throw error;
-  }
-  return JSON.parse(readFileSync(json, 'utf8')).runs;
+  const { stdout } = await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 28 }).catch(
+    (error) => {
+      // Exit statuses 1 (FAIL) and 3 (INVALID) are normal results rather than errors. The details are in the JSON report.
+      if ((error.code !== 1 && error.code !== 3) || error.stdout === '') throw error;
+      return error;
+    },
+  );
+  writeFileSync(json, stdout);
+  return JSON.parse(stdout).runs;
 }
 
 function describeMachineLoad({ runs: all }) {

@@ -128,7 +128,7 @@ export const conformCommand = commanderCommand((io: Io) =>
     .addOption(interfaceOption(INTERFACE_HELP, 'sockets', 'stdio'))
     .option('--strict', 'treat warnings as failures')
     .option('--verbose', 'list every requirement and show the evidence for every failure')
-    .option('--json <file>', 'write the results as JSON (use - for standard output)')
+    .option('--json', 'print the results as JSON instead of text')
     .option('--junit <file>', 'write the results as JUnit XML')
     .addHelpText('after', EXAMPLES)
     .action((command: string[], flags: ConformFlags) => conform(command, { ...flags, command }, io)),
@@ -163,12 +163,12 @@ async function check(command: readonly string[], program: ExternalProgram, flags
   io.preserveExitStatus();
   const results = await runChecks(harnessOptions, flags, io);
   const format = process.stdout.isTTY && allowsColor(io) ? paint : plainText;
-  if (flags.json !== '-')
+  if (flags.json) io.out(conformanceToJson(command, results));
+  else
     for (const line of formatConformanceReport(results, flags.verbose === true, (only) =>
       formatRetestCommand(only, flags),
     ))
       io.out(`${format(line)}\n`);
-  if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
   const failed = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
   const reasons = results.failures.slice(0, 1).map((failure) => splitFailureMessage(failure).title);
@@ -253,7 +253,7 @@ interface ConformFlags extends Omit<ConformanceOptions, 'onProgress'> {
   readonly build?: string;
   readonly client?: string;
   readonly profile: CourseProfile;
-  readonly json?: string;
+  readonly json?: boolean;
   readonly junit?: string;
   readonly directory?: string;
   readonly sandbox?: boolean;

@@ -1,7 +1,6 @@
 // Reproduces four published protocols with the strategies in examples/strategies, compares the results with the papers,
 // and generates docs/studies/protocols.md.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
 
 /**
  * Results for 1,000 sites from Demers et al. 1987, table 3. `mean` and `last` are the mean and the maximum number of
@@ -72,24 +71,16 @@ function runLargeHyparview() {
  * dot, for example `.k=2`, sets a strategy parameter.
  */
 function runNetwork(file, runs, ...changes) {
-  mkdirSync('.cache/study', { recursive: true });
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
-  const argv = [
-    'network',
-    'run',
-    `examples/networks/${file}`,
-    '--runs',
-    String(runs),
-    '--json',
-    '.cache/study/protocol.json',
-    ...options,
-  ];
+  const argv = ['network', 'run', `examples/networks/${file}`, '--runs', String(runs), '--json', ...options];
   console.log(file, ...changes);
-  const { status } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], {
-    stdio: ['ignore', 'ignore', 'inherit'],
+  const { status, stdout } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    encoding: 'utf8',
+    maxBuffer: Infinity,
   });
   if (status !== 0) process.exit(status ?? 1);
-  return JSON.parse(readFileSync('.cache/study/protocol.json', 'utf8')).runs.map(({ report }) => report);
+  return JSON.parse(stdout).runs.map(({ report }) => report);
 }
 
 function pullFigures(reports, cycle) {

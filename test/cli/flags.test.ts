@@ -358,6 +358,14 @@ describe('the cluster flags of peerster node', () => {
     expect(parseNode(flags)).toMatchObject({ cluster, membership, strategy });
   });
 
+  test('selects JSON with --json, and lets --json and --output override the variable of the other', () => {
+    expect(parseNode('--json', { PEERSTER_OUTPUT: 'none' })).toMatchObject({ output: 'json', format: 'json' });
+    expect(parseNode('', { PEERSTER_OUTPUT: 'none', PEERSTER_JSON: 'true' }).output).toBe('json');
+    expect(parseNode('--output=text', { PEERSTER_JSON: 'true' }).output).toBe('text');
+    expect(() => parseNode('--output=json')).toThrow('use --json instead');
+    expect(() => parseNode('--json --output=none')).toThrow('cannot be combined');
+  });
+
   test('omits status lines only with membership and without -output', () => {
     const flags = ['-join=a:1', '-join=a:1 -output=text', '-cluster=red -peers=b:1', ''];
     expect(flags.map((each) => parseNode(each).printsStatus)).toEqual([false, true, true, true]);

@@ -270,7 +270,7 @@ test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
 async function runOnCommandLine(
   ...argv: readonly string[]
 ): Promise<{ readonly outcome: string; readonly reasons: readonly string[] }> {
-  return JSON.parse((await run('network', 'run', ...argv, '--json', '-')).io.stdout).runs[0].result;
+  return JSON.parse((await run('network', 'run', ...argv, '--json')).io.stdout).runs[0].result;
 }
 
 test.each(Object.entries<{ readonly fields: FieldDefinitions }>(ASSERTION_KINDS))(

@@ -103,6 +103,13 @@ describe('membership commands', () => {
     expect(await statuses).toEqual([0, 0]);
   });
 
+  test('members reads a list of tags from its environment variable', async () => {
+    await outputOf('tags set role=db --node n2');
+    const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_MEMBERS_TAG: 'zone=a,role=db' });
+    expect(await main(['members', '--node', 'n2', '--json'], io)).toBe(0);
+    expect(parseLines(io.stdout)).toMatchObject([{ name: 'n2' }]);
+  });
+
   test('tags sets, removes and lists tags, and rejects malformed arguments', async () => {
     expect(await outputOf('tags set url=a=b --node n1')).toBe('KEY   VALUE\nurl   a=b\nzone  a\n');
     await outputOf('tags remove zone --node n1');

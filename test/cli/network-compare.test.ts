@@ -70,9 +70,17 @@ describe('peerster network run --compare', () => {
   });
 
   test('--compare runs every strategy with the same topology, seeds and workload', async () => {
-    const out = join(directory, 'both.json');
-    await run(file('json.yaml', NETWORK), '--compare', 'mongering,tree', '--runs', '2', '--seed', '5', '--json', out);
-    const { outcome, strategies } = JSON.parse(readFileSync(out, 'utf8')) as {
+    const { io } = await run(
+      file('json.yaml', NETWORK),
+      '--compare',
+      'mongering,tree',
+      '--runs',
+      '2',
+      '--seed',
+      '5',
+      '--json',
+    );
+    const { outcome, strategies } = JSON.parse(io.stdout) as {
       outcome: string;
       strategies: [StrategyJson, StrategyJson];
     };
@@ -105,18 +113,12 @@ describe('peerster network run --compare', () => {
   });
 
   test("--compare accepts the path of a custom strategy and lists that file among the report's inputs", async () => {
-    const out = join(directory, 'own.json');
-    const { status, io } = await run(
-      file('own.yaml', NETWORK),
-      '--compare',
-      'tree,examples/strategies/flood.ts',
-      '--json',
-      out,
-    );
+    const argv = [file('own.yaml', NETWORK), '--compare', 'tree,examples/strategies/flood.ts'];
+    const { status, io } = await run(...argv);
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^ +tree +examples\/strategies\/flood\.ts +lower bound$/m);
-    const { files } = (JSON.parse(readFileSync(out, 'utf8')) as { provenance: { files: { path: string }[] } })
-      .provenance;
+    const json = (await run(...argv, '--json')).io.stdout;
+    const { files } = (JSON.parse(json) as { provenance: { files: { path: string }[] } }).provenance;
     expect(files.map(({ path }) => path)).toContain('examples/strategies/flood.ts');
   });
 
@@ -131,7 +133,6 @@ describe('peerster network run --compare', () => {
       '--strategy',
       `${strategy}?fanOut=3&eager=true`,
       '--json',
-      '-',
     );
     const { strategy: reported, provenance } = JSON.parse(io.stdout) as {
       strategy: unknown;
@@ -172,7 +173,7 @@ describe('peerster network run --compare', () => {
     const network = file('tuned.yaml', `${NETWORK}\nstrategy: { module: ./reads.ts, parameters: { a: 1, b: 2 } }\n`);
     const link = join(directory, 'link.ts');
     symlinkSync(strategy, link);
-    const { io } = await run(network, '--strategy', `${link}?b=http://x/../y/`, '--json', '-');
+    const { io } = await run(network, '--strategy', `${link}?b=http://x/../y/`, '--json');
     expect(JSON.parse(io.stdout)).toMatchObject({
       strategy: { module: link, parameters: { a: '1', b: 'http://x/../y/' } },
     });
@@ -190,7 +191,7 @@ describe('peerster network run --compare', () => {
       'aliases.yaml',
       `nodes: 2\ntopology: line\n${strategies}\nsettings: { antiEntropy: &time 1 s }\nend: *time`,
     );
-    const { io } = await run(network, '--set', 'antiEntropy=2 s', '--set', 'strategy.parameters.a=7', '--json', '-');
+    const { io } = await run(network, '--set', 'antiEntropy=2 s', '--set', 'strategy.parameters.a=7', '--json');
     const { values, curve } = JSON.parse(io.stdout).runs[0].report.customMetrics.a;
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });

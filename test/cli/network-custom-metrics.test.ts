@@ -31,9 +31,8 @@ const network = (strategy: string) =>
   `nodes: 3\ntopology: ring\nstrategy: { module: ./${strategy}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
 test("with the push-sum averaging strategy, every node's estimate converges to the mean and the variance halves in each round", async () => {
-  const json = join(directory, 'push-sum.json');
-  await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json', json);
-  const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
+  const { io } = await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json');
+  const { runs } = JSON.parse(io.stdout) as {
     readonly runs: readonly { readonly report: NetworkReport }[];
   };
   const estimates = runs.map(({ report }) => report.customMetrics['estimate'] as CustomMetricReport);
@@ -49,29 +48,13 @@ describe('custom metrics', () => {
   const file = write('numbers.yaml', network('numbers.ts'));
 
   test('custom metrics appear in the text, JSON, HTML and CSV reports', async () => {
-    const [csv, json, html] = ['csv', 'json', 'html'].map((end) => join(directory, `all.${end}`)) as [
-      string,
-      string,
-      string,
-    ];
-    const { io } = await run(
-      'network',
-      'run',
-      file,
-      '--runs',
-      '2',
-      '--custom-metrics',
-      csv,
-      '--json',
-      json,
-      '--html',
-      html,
-    );
+    const [csv, html] = ['csv', 'html'].map((end) => join(directory, `all.${end}`)) as [string, string];
+    const { io } = await run('network', 'run', file, '--runs', '2', '--custom-metrics', csv, '--html', html);
     expect(io.stdout).toMatch(
       /^final value across nodes and runs +mean +median +p10 +p90 +variance\nestimate +3 +3 +2 +4 +0.8$/m,
     );
     expect(io.stdout).not.toContain('never');
-    expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
+    expect(JSON.parse((await run('network', 'run', file, '--runs', '2', '--json')).io.stdout)).toMatchObject({
       summary: { customMetrics: { estimate: { mean: 3, variance: 0.8 } } },
       runs: [{ report: { customMetrics: { estimate: { values: [2, 3, 4] } } } }, {}],
     });

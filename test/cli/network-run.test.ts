@@ -32,7 +32,7 @@ describe('peerster network run', () => {
   test('network run simulates link delays with microsecond precision and counts headers toward the bandwidth', async () => {
     const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // At this bandwidth, 74 bytes take 0.01 ms.
     const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
-    expect((await network('run', path, '--json', '-')).io.stdout).toMatch(/"completion": ?0\.33,/);
+    expect((await network('run', path, '--json')).io.stdout).toMatch(/"completion": ?0\.33,/);
     const { io } = await network('run', path);
     expect(io.stdout).toMatch(/time to 100% +0\.33 ms +0\.3 ms\n/);
   });
@@ -82,13 +82,12 @@ describe('peerster network run', () => {
       '--set',
       'antiEntropyJitter=20%',
       '--json',
-      '-',
     );
     expect([status, io.stderr]).toEqual([0, '']);
     const { provenance, summary } = JSON.parse(io.stdout);
     expect(provenance.settings).toMatchObject({ coin: 0.25, antiEntropy: 300, antiEntropyJitter: 0.2 });
     expect(provenance.command).toMatch(/ --set antiEntropy=300 --set antiEntropyJitter=20%$/);
-    const plain = await network('run', path, '--json', '-');
+    const plain = await network('run', path, '--json');
     expect(summary.metrics).not.toEqual(JSON.parse(plain.io.stdout).summary.metrics);
   });
 
@@ -167,7 +166,7 @@ describe('peerster network run', () => {
       ['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'],
       /too many nodes \(5000\) for the local engine/,
     ],
-    [['run', file('some.yaml', PASSING_NETWORK), '--json', join(directory, 'no/such/directory')], /cannot write/],
+    [['run', file('some.yaml', PASSING_NETWORK), '--junit', join(directory, 'no/such/directory')], /cannot write/],
     [
       ['run', file('some.yaml', PASSING_NETWORK), '--attach', 'nodes.yaml', '--engine', 'local'],
       /--attach cannot be combined with --engine local/,
@@ -185,7 +184,7 @@ describe('peerster network run', () => {
   });
 
   test("network run includes the report's file name in the error if the disk is full", async () => {
-    const { status, io } = await network('run', file('full.yaml', PASSING_NETWORK), '--json', '/dev/full');
+    const { status, io } = await network('run', file('full.yaml', PASSING_NETWORK), '--junit', '/dev/full');
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot write /dev/full: ENOSPC')]);
   });
 
@@ -204,10 +203,9 @@ describe('peerster network run', () => {
     expect(io.stderr).toMatch(/digests and invariant checks require virtual time; use the "emulated" engine/);
   });
 
-  test('network run --json writes the summary, the report of each run and the provenance metadata', async () => {
-    const out = join(directory, 'out.json');
-    await network('run', file('json.yaml', PASSING_NETWORK), '--runs', '2', '--json', out);
-    const json = JSON.parse(readFileSync(out, 'utf8'));
+  test('network run --json prints the summary, the report of each run and the provenance metadata', async () => {
+    const { io } = await network('run', '--json', file('json.yaml', PASSING_NETWORK), '--runs', '2');
+    const json = JSON.parse(io.stdout);
     expect(json).toMatchObject({
       name: 'json',
       engine: 'emulated',
@@ -232,7 +230,6 @@ describe('peerster network run', () => {
       'run',
       file('slow.yaml', 'topology: {file: slow.csv}\nworkload: {from: ann, once: 0}\n'),
       '--json',
-      '-',
     );
     const [{ report }] = JSON.parse(io.stdout).runs;
     expect(report.lowerBounds).toMatchObject({ hops: 2, ms: 140 });
@@ -240,12 +237,12 @@ describe('peerster network run', () => {
   });
 
   test('run reports include the hash of every input file and the contents of small input files', async () => {
-    const [json, html] = [join(directory, 'files.json'), join(directory, 'files.html')];
+    const html = join(directory, 'files.html');
     const edges = `# <a> road\nn1 n2\n${'#'.repeat(70_000)}`;
     file('road.txt', edges);
     const text = 'topology: {file: road.txt}\nworkload: {once: 0}\n';
-    await network('run', file('files.yaml', text), '--json', json, '--html', html);
-    const { files } = JSON.parse(readFileSync(json, 'utf8')).provenance;
+    const { io } = await network('run', file('files.yaml', text), '--json', '--html', html);
+    const { files } = JSON.parse(io.stdout).provenance;
     const sha256 = (content: string) => createHash('sha256').update(content).digest('hex');
     expect(files).toEqual([
       { path: join(directory, 'files.yaml'), bytes: text.length, sha256: sha256(text), text },
@@ -267,15 +264,18 @@ describe('peerster network run', () => {
 
   test('a run on the local engine checks the protocol requirements, reports the results in every format and captures packets', async () => {
     const real = `${PASSING_NETWORK}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
-    const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
-      join(directory, name),
-    ) as [string, string, string, string];
-    const outputs = ['--json', json, '--junit', junit, '--html', html, '--pcap', pcap];
+    const [junit, html, pcap] = ['real.xml', 'real.html', 'captures'].map((name) => join(directory, name)) as [
+      string,
+      string,
+      string,
+    ];
+    const outputs = ['--junit', junit, '--html', html, '--pcap', pcap];
     const { status, io } = await network('run', file('real.yaml', real), '--repeat', '2', ...outputs);
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95% confidence interval 34\.\d+% to 100%\)/);
     expect(io.stdout).toMatch(/successful checks per requirement: .*G2 \d/);
-    const report = JSON.parse(readFileSync(json, 'utf8')) as {
+    const json = await network('run', file('real.yaml', real), '--repeat', '2', '--json');
+    const report = JSON.parse(json.io.stdout) as {
       outcome: string;
       runs: { seed: number; result: { outcome: string } }[];
     };
@@ -311,8 +311,7 @@ describe('peerster network run', () => {
   test('the emulated engine captures datagrams with virtual timestamps without changing the digest', async () => {
     const rough = `${PASSING_NETWORK}pcap: virtual\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
     const path = file('rough.yaml', rough.replace('links: {delay: 20 ms}\n', ''));
-    const json = join(directory, 'rough.json');
-    const { io } = await network('run', path, '--digest', '--json', json);
+    const { io } = await network('run', path, '--digest');
     const plain = await network(
       'run',
       file('plain.yaml', readFileSync(path, 'utf8').replace('pcap: virtual\n', '')),

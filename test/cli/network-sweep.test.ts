@@ -87,7 +87,6 @@ test('a run within a parameter sweep has the same metrics as network run with th
     '--seed',
     '9',
     '--json',
-    '-',
   );
   const { metrics } = JSON.parse(io.stdout).summary;
   const row = (table()[1] as string).split(',');
@@ -182,7 +181,7 @@ test('network run and network sweep write the same provenance metadata', async (
   );
   await sweep(file, '--runs', '1', '--output-dir', results());
   const swept = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
-  const { notes: _, ...ran } = JSON.parse((await run('network', 'run', file, '--json', '-')).io.stdout).provenance;
+  const { notes: _, ...ran } = JSON.parse((await run('network', 'run', file, '--json')).io.stdout).provenance;
   expect(swept).toMatchObject({ ...ran, command: expect.stringContaining('network sweep') });
   expect(ran).toMatchObject({
     settings: { coin: 0.3 },

@@ -34,25 +34,17 @@ describe('peerster conform', () => {
   afterEach(() => programs.killAll());
 
   test('peerster conform accepts a node command as one string, substitutes {name} in the client command and writes JSON and JUnit reports', async () => {
-    const [json, junit] = [join(directory, 'results.json'), join(directory, 'results.xml')];
+    const junit = join(directory, 'results.xml');
     const script = `test "$1" = Tested && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
-    const options = [
-      '--only',
-      'G1,G2',
-      '--client',
-      `sh -c '${script}' sh {name} {ui} {text}`,
-      '--json',
-      json,
-      '--junit',
-      junit,
-    ];
+    const options = ['--only', 'G1,G2', '--client', `sh -c '${script}' sh {name} {ui} {text}`, '--junit', junit];
     const result = await runCommand('conform', ...options, '--', NODE);
     expect(result).toMatchObject({ status: 0, errorLines: [] });
     expect(result.lines.slice(-2)).toEqual([
       '2 passed, 0 failed, 0 not tested',
       expect.stringMatching(/^next +run the same command without --only/),
     ]);
-    expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
+    const json = await runCommand('conform', ...options, '--json', '--', NODE);
+    expect(JSON.parse(json.lines.join('\n'))).toMatchObject({
       counts: { passed: 2, failed: 0 },
       requirements: [{ requirement: 'G1' }, { requirement: 'G2' }],
     });

@@ -99,7 +99,7 @@ test("the JSON report includes a custom strategy's parameters, source code and i
 export const parameters = { fanOut: 2 };
 export default (node) => ({ onRumor: (rumor) => void [...node.peers].slice(0, factor * node.parameters.fanOut).map((peer) => node.send(rumor, peer)) });
 `;
-  const { lines } = await runCommand('network', 'run', writeNetwork(strategy), '--json', '-');
+  const { lines } = await runCommand('network', 'run', writeNetwork(strategy), '--json');
   const { strategy: reported, provenance } = JSON.parse(lines.join('\n')) as {
     strategy: object;
     provenance: { files: readonly { path: string; text: string }[] };

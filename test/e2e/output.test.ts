@@ -22,9 +22,9 @@ const COMMON = {
   message: expect.any(String),
 };
 
-describe('a node with -output=json', () => {
-  test('-output=json writes every stdout and stderr line as a JSON object with the common fields', async () => {
-    const node = await programs.node('-output=json', '-v', '-log-level=debug', '-name=alice', '-set=antiEntropy=50');
+describe('a node with --json', () => {
+  test('--json writes every stdout and stderr line as a JSON object with the common fields', async () => {
+    const node = await programs.node('--json', '-v', '-log-level=debug', '-name=alice', '-set=antiEntropy=50');
     const other = await programs.localNode('-output=none', '-name=bob', `-peers=${node.info.gossipAddress}`);
     expect((await runCommand('send', 'two\nlines', '-a', node.info.uiAddress)).status).toBe(0);
     expect((await runCommand('send', 'hello', '-a', other.info.uiAddress)).status).toBe(0);
@@ -47,29 +47,23 @@ describe('a node with -output=json', () => {
     );
   });
 
-  test('-output=json reports a startup failure as JSON', async () => {
+  test('--json reports a startup failure as JSON', async () => {
     const { info } = await programs.localNode();
-    const late = programs.start([
-      'node',
-      '-output=json',
-      '-name=late',
-      '-UIPort=0',
-      `-gossipAddr=${info.gossipAddress}`,
-    ]);
+    const late = programs.start(['node', '--json', '-name=late', '-UIPort=0', `-gossipAddr=${info.gossipAddress}`]);
     expect(await late.exited).toBe(1);
     expect(parseAll(late)).toEqual([
       { ...COMMON, level: 'error', node: 'late', message: expect.stringContaining('the port is in use') },
     ]);
   });
 
-  test('-output=json reports uncaught exceptions and Node.js warnings as JSON', async () => {
+  test('--json reports uncaught exceptions and Node.js warnings as JSON', async () => {
     const fault = join(newDirectory(), 'fault.cjs');
     writeFileSync(
       fault,
       "process.on('SIGUSR2', () => { process.emitWarning('old'); setImmediate(() => { throw new Error('broken'); }); });",
     );
     const node = programs.start(
-      ['node', '-output=json', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', '-log-level=warn'],
+      ['node', '--json', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', '-log-level=warn'],
       {
         NODE_OPTIONS: `--require=${fault}`,
       },
@@ -126,20 +120,15 @@ test('a node with -output=none -log-level=warn prints only the -ready line and w
   expect(node.stderr).toMatch(/^\S+ warn .* stopped with 1 message .*\n$/);
 });
 
-test('network serve supports --output=json and serves metrics', async () => {
-  const server = programs.start(['network', 'serve', '--port=0', '--output=json', '--metrics=0']);
+test('network serve supports --json and serves metrics', async () => {
+  const server = programs.start(['network', 'serve', '--port=0', '--json', '--metrics=0']);
   await server.until(({ lines }) => lines.length > 0);
   const [ready] = parseAll(server);
   expect(ready).toMatchObject({ ...COMMON, ready: true, message: 'ready' });
   expect(readExposition(await (await fetch(ready?.['metricsUrl'] as string)).text()).has('peerster_networks')).toBe(
     true,
   );
-  const second = programs.start([
-    'network',
-    'serve',
-    `--port=${String(ready?.['address']).split(':')[1]}`,
-    '--output=json',
-  ]);
+  const second = programs.start(['network', 'serve', `--port=${String(ready?.['address']).split(':')[1]}`, '--json']);
   expect(await second.exited).toBe(1);
   expect(parseAll(second)).toEqual([
     { ...COMMON, level: 'error', message: expect.stringContaining('the port is in use') },

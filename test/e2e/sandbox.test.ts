@@ -51,7 +51,7 @@ end: 4 s
   inThoroughMode(() =>
     test('the process limit stops a fork bomb, no violations are reported for correct nodes, and everything is cleaned up', async () => {
       const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
-      const run = start('--json', '-');
+      const run = start('--json');
       expect(await measurePeakProcesses(run)).toBeLessThan(60 + 50);
       expect(await run.exited).toBe(1);
       const [{ result }] = JSON.parse(run.stdout).runs;

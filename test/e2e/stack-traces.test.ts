@@ -70,7 +70,7 @@ describe('stack traces of the built program', () => {
   });
 
   test('a stack trace in the JSON log shows the function, source file and line', async () => {
-    const node = programs.start([...NODE_ARGS, '-output=json'], preload(FAIL_UDP_SEND));
+    const node = programs.start([...NODE_ARGS, '--json'], preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     const { cause } = JSON.parse(node.errorLines.at(-1) ?? '') as { cause: string };
     expect(findSourceFrame(cause)).toEqual(udpSendFrame);

@@ -26,14 +26,16 @@ function writeNetwork(strategy = 'tree'): string {
 
 test('parallel runs write the same reports as sequential runs', async () => {
   const command = ['network', 'run', writeNetwork(), '--runs', '5', '--digest', '--compare', 'tree,mongering'];
-  const outputs = (name: string) => ['--deliveries', join(directory, `${name}.csv`), '--json', join(directory, name)];
-  const read = (name: string) =>
-    readFileSync(join(directory, name), 'utf8').replaceAll(/\s*"(seconds|version|commit)": .*|^# .*/g, '');
+  const outputs = (name: string) => ['--deliveries', join(directory, `${name}.csv`), '--json'];
+  const normalize = (text: string) => text.replaceAll(/\s*"(seconds|version|commit)": .*|^# .*/g, '');
+  const read = (name: string) => normalize(readFileSync(join(directory, name), 'utf8'));
   // The unbundled program has no workers.
-  expect((await runCommand(...command, ...outputs('sequential'))).status).toBe(0);
-  expect((await programs.runToEnd(...command, ...outputs('parallel'))).status).toBe(0);
+  const sequential = await runCommand(...command, ...outputs('sequential'));
+  const parallel = await programs.runToEnd(...command, ...outputs('parallel'));
+  expect([sequential.status, parallel.status]).toEqual([0, 0]);
+  expect(JSON.parse(parallel.lines.join('\n'))).toMatchObject({ strategies: [{}, {}] });
   expect(read('parallel.csv')).toBe(read('sequential.csv'));
-  expect(read('parallel')).toBe(read('sequential'));
+  expect(normalize(parallel.lines.join('\n'))).toBe(normalize(sequential.lines.join('\n')));
 });
 
 test('a run that exceeds an explicit heap limit reports one clear error', async () => {

@@ -94,14 +94,7 @@ interface RunSummary {
  */
 async function runExample(name: string, ...changes: readonly string[]): Promise<RunSummary> {
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
-  const { lines } = await runCommand(
-    'network',
-    'run',
-    join(ROOT, 'examples/networks', name),
-    '--json',
-    '-',
-    ...options,
-  );
+  const { lines } = await runCommand('network', 'run', join(ROOT, 'examples/networks', name), '--json', ...options);
   const { metrics: numbers, customMetrics: measures } = JSON.parse(lines.join('\n')).summary;
   const means = Object.entries(numbers as Record<string, { mean: number }>).map(([key, { mean }]) => [key, mean]);
   return { numbers: Object.fromEntries(means), measures };

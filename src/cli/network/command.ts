@@ -207,11 +207,19 @@ function serveParser(io: Io): Parser {
       'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
       parseMetrics,
     )
-    .addOption(new Option('--output <format>', 'output format').choices(['text', 'json', 'none']).default('text'))
+    .option('--output <format>', 'format of the startup message: text or none', parseOutputFormat, 'text')
+    .addOption(
+      new Option('--json', 'print the startup message and logs as JSON, one object per line').conflicts('output'),
+    )
     .option('--ready', 'print one line of JSON once the server is ready');
   return addProgramOptions(parser)
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
+}
+
+function parseOutputFormat(text: string): string {
+  if (text === 'text' || text === 'none') return text;
+  throw new InvalidArgumentError(text === 'json' ? 'use --json instead' : 'must be one of text, none');
 }
 
 function parseMetrics(text: string): MetricsAddress {
@@ -372,7 +380,7 @@ export function createRunParser(io: Io): Parser {
       ),
     )
     .optionsGroup('Output options:')
-    .option('--json <file>', 'write the reports as JSON; - for standard output')
+    .option('--json', 'print the full reports as JSON instead of text')
     .option('--junit <file>', 'write the results as JUnit XML')
     .option('--html <file>', 'write the report as an HTML page with charts')
     .option(

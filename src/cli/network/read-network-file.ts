@@ -361,7 +361,7 @@ export interface RunFlags extends ScenarioFlags {
   readonly runs: number;
   readonly repeat?: number;
   readonly pcap?: string;
-  readonly json?: string;
+  readonly json?: boolean;
   readonly junit?: string;
   readonly deliveries?: string;
   readonly customMetrics?: string;

@@ -36,20 +36,21 @@ export interface ServeFlags extends ProgramFlags {
   readonly attach?: string;
   readonly metrics?: MetricsAddress;
   /** Output format. `none` suppresses the startup message. */
-  readonly output: 'text' | 'json' | 'none';
+  readonly output: 'text' | 'none';
+  readonly json?: boolean;
 }
 
 /** Runs a network server until the process receives SIGTERM or Ctrl-C. */
 export function serve(flags: ServeFlags, io: Io): Promise<void> {
   const format: LogFormatter = (level, message, fields) =>
-    flags.output === 'json'
+    flags.json
       ? formatJsonLine({ node: undefined, level, message }, fields)
       : formatLogLine({ name: 'network', format: 'pretty' }, level, message, fields);
   return runAsDaemon(io, format, (redirected, daemon) => serveAndLog(flags, redirected, daemon));
 }
 
 async function serveAndLog(flags: ServeFlags, io: Io, { err, limits }: Daemon): Promise<void> {
-  if (flags.output !== 'json') return serveUntilStopped(flags, io, limits, (text) => io.err(`${text}\n`));
+  if (!flags.json) return serveUntilStopped(flags, io, limits, (text) => io.err(`${text}\n`));
   const log = (message: string, level: LogLevel): void =>
     io.err(`${formatJsonLine({ node: undefined, level, message })}\n`);
   logProcessErrorsAsJson(undefined, err);
@@ -113,11 +114,11 @@ async function serveUntilStopped(
   }
 }
 
-function formatStart(server: NetworkServer, { ready = false, output }: ServeFlags): string {
-  if (!ready && output !== 'json') return output === 'none' ? '' : formatWelcome(server);
+function formatStart(server: NetworkServer, { ready = false, json = false, output }: ServeFlags): string {
+  if (!ready && !json) return output === 'none' ? '' : formatWelcome(server);
   const { address, pageUrl, metricsUrl, access } = server;
   const served = { webUrl: pageUrl, metricsUrl, tls: access?.tls, tokenFile: access?.tokenFile };
-  const common = output === 'json' ? commonJsonLogFields({ node: undefined, level: 'info', message: 'ready' }) : {};
+  const common = json ? commonJsonLogFields({ node: undefined, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, address, ...served, pid: process.pid, ...common })}\n`;
 }
 

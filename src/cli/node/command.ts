@@ -360,7 +360,7 @@ interface Outputs {
   readonly isInteractive: boolean;
 }
 
-/** Subscribes to a node's events and writes them in the format selected by -output. */
+/** Subscribes to a node's events and writes them in the format selected by --output or --json. */
 function writeEvents(node: UdpNode, { output, printsStatus }: NodeArguments, writer: LineWriter): void {
   if (output === 'none') return;
   if (output === 'text') {

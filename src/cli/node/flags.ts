@@ -216,8 +216,9 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'output',
       placeholder: 'FORMAT',
       description:
-        "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none (default: text; with membership, text without the periodic status lines)",
+        "format of the events on standard output: text (the EPFL course's format) or none (default: text; with membership, text without the periodic status lines)",
     },
+    { name: 'json', description: 'print events and logs as JSON, one object per line' },
     {
       name: 'log-level',
       placeholder: 'LEVEL',
@@ -226,7 +227,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'log-format',
       placeholder: 'FORMAT',
-      description: `log format: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, otherwise pretty)`,
+      description: `log format: ${LOG_FORMATS.join(' or ')} (default: json with --json, otherwise pretty)`,
     },
     {
       name: 'metrics',
@@ -341,13 +342,21 @@ export interface NodeArguments
 }
 
 /** Formats for the events on standard output. `text` is the line format of the course's programs. */
-const OUTPUT_FORMATS = ['text', 'json', 'none'] as const;
-export type NodeOutputFormat = (typeof OUTPUT_FORMATS)[number];
+export type NodeOutputFormat = 'text' | 'json' | 'none';
+
+/** Returns the format that --json or --output selects, if any. Either flag overrides the variable of the other. */
+function parseOutputFormat(values: FlagValues): NodeOutputFormat | undefined {
+  const isJson = values.isEnabled('json');
+  if (isJson && !values.isOnCommandLine('output')) return 'json';
+  if (values.get('output') === 'json') throw new UsageError('invalid --output value "json": use --json instead');
+  if (isJson && values.isOnCommandLine('json')) throw new UsageError('--json cannot be combined with --output');
+  return values.get('output') === undefined ? undefined : parseChoice('output', ['text', 'none'] as const, values);
+}
 
 /** Converts the parsed flags to node options. Throws UsageError if a value is invalid or flags conflict. */
 export function parseNodeArguments(values: FlagValues): NodeArguments {
-  const hasOutput = values.get('output') !== undefined;
-  const output = hasOutput ? parseChoice('output', OUTPUT_FORMATS, values) : 'text';
+  const selectedOutput = parseOutputFormat(values);
+  const output = selectedOutput ?? 'text';
   const metrics = values.get('metrics') ?? '';
   const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
   checkStorageFlags(values);
@@ -392,7 +401,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     verbose: values.isEnabled('v'),
     ready: values.isEnabled('ready'),
     output,
-    printsStatus: hasOutput || !membership,
+    printsStatus: selectedOutput !== undefined || !membership,
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
     format:

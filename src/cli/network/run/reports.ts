@@ -69,9 +69,8 @@ export async function writeReports(
   const { json, junit, html, compare } = flags;
   const [first] = strategies;
   const isSingleStrategy = compare === undefined;
-  if (json !== '-') io.out(isSingleStrategy ? formatRuns(first, provenance) : formatComparison(strategies, provenance));
-  if (json !== undefined)
-    writeOutput(json, isSingleStrategy ? runsToJson(first, provenance) : comparisonToJson(strategies, provenance), io);
+  if (json) io.out(isSingleStrategy ? runsToJson(first, provenance) : comparisonToJson(strategies, provenance));
+  else io.out(isSingleStrategy ? formatRuns(first, provenance) : formatComparison(strategies, provenance));
   if (junit !== undefined)
     writeOutput(junit, isSingleStrategy ? runsToJunit(first) : comparisonToJunit(strategies), io);
   if (html !== undefined)
@@ -102,8 +101,8 @@ export function writeStartFailureReports(
   { json, junit, html }: RunFlags,
   io: Io,
 ): void {
-  if (json !== '-') io.out(`outcome  FAIL\n  ${reason.replaceAll('\n', '\n    ')}\n`);
-  if (json !== undefined) writeOutput(json, startupFailureToJson(scenario, reason, provenance), io);
+  if (json) io.out(startupFailureToJson(scenario, reason, provenance));
+  else io.out(`outcome  FAIL\n  ${reason.replaceAll('\n', '\n    ')}\n`);
   if (junit !== undefined) writeOutput(junit, startupFailureToJunit(scenario, reason), io);
   if (html !== undefined) writeOutput(html, startupFailurePage(scenario, reason, reproduction), io);
 }

@@ -73,7 +73,7 @@ export async function runNetworkFile(file: string, given: RunFlags, io: Io): Pro
   const scenario = withSandbox(await loadScenario(source, given, io), given, io);
   const flags = resolveRunFlags(given, scenario);
   const variants = await loadVariants(scenario, flags, source);
-  for (const out of [flags.json, flags.junit, flags.deliveries, flags.customMetrics, flags.html])
+  for (const out of [flags.junit, flags.deliveries, flags.customMetrics, flags.html])
     if (out !== undefined && out !== '-') createEmptyFile(out);
   const provenance = provenanceOf(formatCommand(file, flags), scenario, source.sources);
   let strategies: readonly [StrategyRuns, ...StrategyRuns[]];

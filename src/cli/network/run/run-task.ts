@@ -61,7 +61,7 @@ export async function executeRuns(
     ...flags,
     seed: sameSeed ? flags.seed : flags.seed + first,
     runs: count,
-    shouldMeasureGraph: flags.json !== undefined || flags.html !== undefined,
+    shouldMeasureGraph: flags.json === true || flags.html !== undefined,
     shouldRecordHistory: flags.html !== undefined && first === 0,
     signal,
     observersOf: (offset) => capturesOf(first + offset),
