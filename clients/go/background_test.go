@@ -57,7 +57,7 @@ func TestLoopFailsIfItsMessageNeedsClock(t *testing.T) {
 	must(network.Node("n1").Send(ctx, "hello"))(t)
 	_, err := readInLoop(watch)
 	expectTimeout(t, err, "call Next")
-	expectEqual(t, must(watch.Next())(t).Text, "hello")
+	expectEqual(t, must(watch.Next())(t).GetText(), "hello")
 }
 
 func TestTimeoutIsRealTimeInLoopAndVirtualTimeInNext(t *testing.T) {

@@ -27,7 +27,7 @@ func TestWatchDeliversOnceAcrossNodeAndReaderRestarts(t *testing.T) {
 	rest := must(n2.Watch(ctx, peerster.WithResumeToken(first.ResumeToken)))(t)
 	defer rest.Close()
 	for name, watch := range map[string]*peerster.Watch{"original": inbox, "resumed": rest} {
-		if got := first.Text + must(watch.Next())(t).Text + must(watch.Next())(t).Text; got != "abc" {
+		if got := first.GetText() + must(watch.Next())(t).GetText() + must(watch.Next())(t).GetText(); got != "abc" {
 			t.Errorf("the %s watch delivered %q, want \"abc\"", name, got)
 		}
 	}

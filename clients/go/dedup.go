@@ -116,7 +116,7 @@ func (s *sequence) addGap(gap *pb.Gap) bool {
 func (s *sequence) detectIDReuse(message *pb.NodeMessage) {
 	if first := s.firstRumor; first == nil {
 		s.firstRumor = message
-	} else if first.Id == message.Id && first.Text != message.Text {
+	} else if first.Id == message.Id && first.GetText() != message.GetText() {
 		*s = sequence{firstRumor: message}
 	}
 }

@@ -32,7 +32,7 @@ func ExampleStartNetwork() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println(message.Origin, message.Id, message.Text)
+		fmt.Println(message.Origin, message.Id, message.GetText())
 	}
 	// Output: n1 1 hello
 }
@@ -84,7 +84,7 @@ func ExampleNode_Watch() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println(message.Text)
+		fmt.Println(message.GetText())
 		break
 	}
 	// Output: hello

@@ -70,8 +70,8 @@ func startChat(trace *[]string) func(context.Context, *peerster.Application) (*c
 			*trace = append(*trace, fmt.Sprintln(app.Time(), app.Name(), values))
 		}
 		app.OnMessage(func(_ context.Context, message *pb.NodeMessage) error {
-			record(message.Origin, message.Id, message.Text)
-			c.texts[message.Text] = true
+			record(message.Origin, message.Id, message.GetText())
+			c.texts[message.GetText()] = true
 			return nil
 		})
 		var timer *peerster.Timer
@@ -223,7 +223,7 @@ func TestMessagesPrecedeTimersAndTimeFollowsAdvance(t *testing.T) {
 		}
 	}
 	startWith(t, loop, func(app *peerster.Application) {
-		app.OnMessage(func(ctx context.Context, message *pb.NodeMessage) error { return record(message.Text)(ctx) })
+		app.OnMessage(func(ctx context.Context, message *pb.NodeMessage) error { return record(message.GetText())(ctx) })
 	}, "n1")
 	must(network.Advance(ctx, 10*time.Second))(t)
 	loop.CallLater(time.Second, record("later"))

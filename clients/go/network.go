@@ -429,7 +429,7 @@ func (n *Network) CheckDelivery(ctx context.Context, texts []string) (failures [
 				return nil, err
 			}
 			if message.Gap == nil {
-				delivered = append(delivered, message.Text)
+				delivered = append(delivered, message.GetText())
 			}
 		}
 		if missing := subtract(texts, delivered); len(missing) > 0 {

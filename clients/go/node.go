@@ -190,31 +190,29 @@ func (n *Node) Info(ctx context.Context) (*pb.Node, error) {
 // Send fails with reason INVALID_TEXT or TEXT_TOO_LONG if the text is invalid. Like every method that publishes, it is
 // subject to backpressure and can fail with reason BACKLOG_FULL; see [Node.SendMessage].
 func (n *Node) Send(ctx context.Context, text string) (*pb.SendMessageResponse, error) {
-	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text})
+	return n.SendMessage(ctx, &pb.SendMessageRequest{Payload: &pb.SendMessageRequest_Text{Text: text}})
 }
 
-// Publish publishes data (1 to 8,192 arbitrary bytes) as a binary rumor under topic, which may be empty. Readers find
-// the payload in the Data field of the message, and select a topic with the Topic field of [pb.MessageFilter]. To
+// Publish publishes data (1 to 8,192 arbitrary bytes) as a binary rumor under topic, which may be empty. Readers get
+// the payload from [pb.NodeMessage.GetData], and select a topic with the Topic field of [pb.MessageFilter]. To
 // publish text under a topic, use [Node.SendMessage].
 //
 // Publish fails with reason INVALID_STATE if the node is not in a cluster, and with INVALID_REQUEST unless the topic
 // consists of at most 255 ASCII letters, digits and "._-/:". It fails like [Node.Send] if data is empty or too long.
 func (n *Node) Publish(ctx context.Context, topic string, data []byte) (*pb.SendMessageResponse, error) {
-	if data == nil {
-		data = []byte{} // A nil slice would leave the field unset and make this a text message.
-	}
-	return n.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Data: data})
+	return n.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Payload: &pb.SendMessageRequest_Data{Data: data}})
 }
 
 // SendPrivate sends text to the node named destination. It does not wait for delivery, and the message can be lost.
 //
 // SendPrivate fails with reason NO_ROUTE if this node cannot find a route to the destination.
 func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.SendMessageResponse, error) {
-	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text, Destination: destination})
+	payload := &pb.SendMessageRequest_Text{Text: text}
+	return n.SendMessage(ctx, &pb.SendMessageRequest{Payload: payload, Destination: destination})
 }
 
-// SendMessage is the general form of [Node.Send], [Node.Publish] and [Node.SendPrivate]. Set RequestId to make retries
-// idempotent.
+// SendMessage is the general form of [Node.Send], [Node.Publish] and [Node.SendPrivate]. Set Payload to a
+// [pb.SendMessageRequest_Text] or a [pb.SendMessageRequest_Data]. Set RequestId to make retries idempotent.
 //
 // If MinReplicas is set, the call returns after that many nodes, including this node, have stored the message. It fails
 // with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too long.

@@ -89,7 +89,7 @@ func TestMessagesReadsAllPages(t *testing.T) {
 	}
 	got := 0
 	for message, err := range node.Messages(ctx, nil) {
-		if err != nil || message.Text != text(got) {
+		if err != nil || message.GetText() != text(got) {
 			t.Fatalf("message %d has the wrong text (error: %v)", got, err)
 		}
 		got++

@@ -154,8 +154,8 @@ func testWatchOverTLS(t *testing.T, s servers) {
 		if last = err; err != nil {
 			break
 		}
-		if got++; message.Text != fmt.Sprint(got) {
-			t.Fatalf("got %q after %d", message.Text, got-1)
+		if got++; message.GetText() != fmt.Sprint(got) {
+			t.Fatalf("got %q after %d", message.GetText(), got-1)
 		}
 		if got == 10 {
 			proxy.setTarget(s.other.Address())

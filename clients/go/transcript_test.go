@@ -278,7 +278,7 @@ func (t transcript) texts(node string, filter *pb.MessageFilter) []string {
 	var texts []string
 	for message, err := range t.node(node).Messages(t.ctx, filter) {
 		check(t.T, err)
-		texts = append(texts, message.Text)
+		texts = append(texts, message.GetText())
 	}
 	return texts
 }

@@ -35,7 +35,7 @@ func TestWalkthrough(t *testing.T) {
 	watch := must(n4.Watch(ctx))(t)
 	must(n1.Send(ctx, "hello"))(t)
 	message := must(watch.Next())(t)
-	expectEqual(t, []any{message.Kind, message.Origin, message.Text}, []any{peerster.MessageRumor, "n1", "hello"})
+	expectEqual(t, []any{message.Kind, message.Origin, message.GetText()}, []any{peerster.MessageRumor, "n1", "hello"})
 
 	check(t, n4.Kill(ctx))
 	expectEqual(t, must(n4.State(ctx))(t), peerster.NodeDown)
@@ -43,7 +43,7 @@ func TestWalkthrough(t *testing.T) {
 	must(n1.Send(ctx, "while down"))(t)
 	check(t, n4.Restart(ctx))
 	expectEqual(t, must(watch.Next())(t).Kind, peerster.MessageReset)
-	expectEqual(t, must(watch.Next())(t).Text, "while down")
+	expectEqual(t, must(watch.Next())(t).GetText(), "while down")
 	watch.Close()
 	if _, err := watch.Next(); !errors.Is(err, context.Canceled) {
 		t.Fatalf("Next after Close returned %v, want context.Canceled", err)

@@ -72,7 +72,7 @@ func TestWatchDeliversOnceAcrossDisconnectsAndRestarts(t *testing.T) {
 		if message.GetKind() == peerster.MessageReset {
 			continue
 		}
-		if got++; err != nil || message.Text != fmt.Sprint(got) {
+		if got++; err != nil || message.GetText() != fmt.Sprint(got) {
 			t.Fatalf("message %d is %v, %v", got, message, err)
 		}
 		if got > disconnects {
@@ -96,7 +96,7 @@ func TestWatchStartsAfterResumeToken(t *testing.T) {
 	watch := must(node.Watch(ctx, peerster.WithResumeToken(sent.ResumeToken)))(t)
 	defer watch.Close()
 	for message, err := range watch.All() {
-		if err != nil || message.Text != "after" {
+		if err != nil || message.GetText() != "after" {
 			t.Fatalf("got %v, %v", message, err)
 		}
 		break
@@ -152,7 +152,7 @@ func TestWatchAdvancesVirtualTimeDeterministically(t *testing.T) {
 		inbox := must(ring.Node("n3").Watch(ctx, peerster.WithAdvancingTime()))(t)
 		sent := must(ring.Node("n1").Send(ctx, "hello"))(t)
 		for message, err := range inbox.All() {
-			if check(t, err); message.Text != "hello" {
+			if check(t, err); message.GetText() != "hello" {
 				t.Fatalf("got %v", message)
 			}
 			break
@@ -193,7 +193,7 @@ func TestWatchDeliversNewMessagesWithReusedIDs(t *testing.T) {
 		}
 		got := 0
 		for message, err := range watch.All() {
-			if err != nil || message.Text != texts[got] {
+			if err != nil || message.GetText() != texts[got] {
 				t.Fatalf("want %q, got %v, %v", texts[got], message, err)
 			}
 			if got++; got == len(texts) {
@@ -223,7 +223,7 @@ func TestWatchDeliversOnceWhenItFailsOverBetweenMembers(t *testing.T) {
 		proxy.disconnect()
 		must(member.Send(ctx, fmt.Sprint(number)))(t)
 		reset, message := must(watch.Next())(t), must(watch.Next())(t)
-		if reset.Kind != peerster.MessageReset || reset.ResumeToken == "" || message.Text != fmt.Sprint(number) {
+		if reset.Kind != peerster.MessageReset || reset.ResumeToken == "" || message.GetText() != fmt.Sprint(number) {
 			t.Fatalf("failover %d delivered %v and %v", number, reset, message)
 		}
 	}
@@ -240,7 +240,7 @@ func TestWatchContinuesAfterBreak(t *testing.T) {
 	defer watch.Close()
 	for read < 40 {
 		for message, err := range watch.All() {
-			if err != nil || message.Text != fmt.Sprint(read) {
+			if err != nil || message.GetText() != fmt.Sprint(read) {
 				t.Fatalf("message %d is %v, %v", read, message, err)
 			}
 			read++

@@ -16,7 +16,7 @@ const PATHS_BY_LANGUAGE = {
   typescript: [
     ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs', 'scripts/generate/gossip-schema.mjs'],
     ...['scripts/generate/generate.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
-    'src/gen',
+    ...['scripts/generate/flatten-payload.mjs', 'src/gen'],
   ],
   python: [
     'proto/peerster',

@@ -11,7 +11,7 @@ describe('readRequest', () => {
     [
       'SendMessage',
       '{"txt": "x"}',
-      'unknown field "txt" in SendMessageRequest; valid fields: text, destination, requestId',
+      'unknown field "txt" in SendMessageRequest; valid fields: text, data, destination, requestId',
     ],
     ['GetNode', '{"x": 1}', 'unknown field "x" in GetNodeRequest; this message type has no fields'],
     [
@@ -57,7 +57,10 @@ describe('readRequest', () => {
   });
 
   test('peerster call accepts both JSON and proto field names in a request, and treats null as unset', () => {
-    expect(read('SendMessage', '{"requestId": "r", "text": null}')).toMatchObject({ requestId: 'r', text: '' });
+    expect(read('SendMessage', '{"requestId": "r", "text": null}')).toMatchObject({
+      requestId: 'r',
+      payload: { case: undefined },
+    });
     expect(read('SendMessage', '{"request_id": "r"}')).toMatchObject({ requestId: 'r' });
   });
 

@@ -35,7 +35,7 @@ func (c *BuggyCounter) receive(_ context.Context, message *pb.NodeMessage) error
 	if message.Topic != topic {
 		return nil
 	}
-	total, err := strconv.Atoi(message.Text)
+	total, err := strconv.Atoi(message.GetText())
 	c.total = max(c.total, total)
 	return err
 }

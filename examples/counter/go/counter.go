@@ -61,7 +61,7 @@ func (c *Counter) receive(_ context.Context, message *pb.NodeMessage) error {
 	if message.Topic != topic {
 		return nil
 	}
-	count, err := strconv.Atoi(message.Text)
+	count, err := strconv.Atoi(message.GetText())
 	key := run{message.Origin, message.GetEpoch()}
 	c.counts[key] = max(c.counts[key], count)
 	return err
@@ -75,6 +75,7 @@ func scheduleIncrements(app *peerster.Application, increment func(context.Contex
 }
 
 func publish(ctx context.Context, node *peerster.Node, number int) error {
-	_, err := node.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Text: strconv.Itoa(number)})
+	payload := &pb.SendMessageRequest_Text{Text: strconv.Itoa(number)}
+	_, err := node.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Payload: payload})
 	return err
 }

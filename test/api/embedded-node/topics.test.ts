@@ -102,6 +102,25 @@ test('WatchEvents returns a binary payload in data', async () => {
   expect([text, hex(data), topic]).toEqual(['', '00', 't']);
 });
 
+test('peerster call prints one member of the payload oneof, and rejects a request with both', async () => {
+  const ann = await startNode('Ann', { cluster: 'red', uiPort: 0 });
+  const call = async (method: string, request: object): Promise<FakeIo> => {
+    const io = new FakeIo();
+    await main(['call', method, JSON.stringify(request), '--address', ann.uiAddress], io);
+    return io;
+  };
+  await call('SendMessage', { text: 'a' });
+  await call('SendMessage', { data: 'AA==' });
+  const { stderr } = await call('SendMessage', { text: 'a', data: 'AA==' });
+  expect(stderr).toContain('"text" and "data" are mutually exclusive');
+  const { stdout } = await call('ListMessages', {});
+  const { messages } = JSON.parse(stdout) as { messages: { text?: string; data?: string }[] };
+  expect(messages.map(({ text, data }) => [text, data])).toEqual([
+    ['a', undefined],
+    [undefined, 'AA=='],
+  ]);
+});
+
 test('a node refuses invalid content and publishes nothing', async () => {
   const ann = await startNode('Ann', { cluster: 'red', uiPort: 0 });
   const client = connect(ann);

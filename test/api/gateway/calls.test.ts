@@ -52,7 +52,7 @@ test.each([
   [
     'SendMessage',
     { txt: 'x' },
-    'unknown field "txt" in SendMessageRequest; valid fields: text, destination, requestId',
+    'unknown field "txt" in SendMessageRequest; valid fields: text, data, destination, requestId',
   ],
   ['AwaitRumors', { timeout: 5 }, 'timeout: invalid value 5: must be a string such as "1.5s"'],
   [
