@@ -46,6 +46,9 @@ export const protobufFileName = "peerster/v1/node.proto";
  * `request_id`.
  *
  * In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
+ *
+ * This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
+ * tolerate values that they do not know.
  */
 
 /** The type of a message in a node's log. */
@@ -738,12 +741,9 @@ export interface NodeMessage {
    * For a gap, this is the last skipped ID.
    */
   id: number;
-  /**
-   * The payload of a text message. Empty for a binary message and for a gap. Route rumors have no payload and do not
-   * appear in the log.
-   */
+  /** The payload of a text message. Reads as an empty string for a binary message, a gap and a reset. */
   text: string;
-  /** The payload of a binary message. Unset for a text message and for a gap. */
+  /** The payload of a binary message. Unset for a text message, a gap and a reset. */
   data?:
     | Uint8Array
     | undefined;
@@ -1018,6 +1018,13 @@ export interface SendMessageRequest {
    */
   text: string;
   /**
+   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+   * `destination`.
+   */
+  data?:
+    | Uint8Array
+    | undefined;
+  /**
    * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
    * nodes.
    */
@@ -1045,13 +1052,6 @@ export interface SendMessageRequest {
     | Duration
     | undefined;
   /**
-   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-   * `destination`.
-   */
-  data?:
-    | Uint8Array
-    | undefined;
-  /**
    * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
    * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
    * Requires a cluster, and cannot be combined with `destination`.
@@ -1071,14 +1071,22 @@ export interface SendMessageResponse {
   epoch?: string | undefined;
 }
 
-/** Request message for NodeService.BatchSendMessages. */
+/**
+ * Request message for NodeService.BatchSendMessages.
+ *
+ * A batch contains either text messages or binary messages. `texts` and `data` are not a `oneof`, because a `oneof`
+ * cannot contain repeated fields. A request that sets both fails with INVALID_REQUEST.
+ */
 export interface BatchSendMessagesRequest {
   /**
    * The payloads of 1 to 1,000 text messages, each 1 to 8,192 bytes of UTF-8. Exactly one of `texts` and `data` is
    * required. The whole request must fit in 4 MiB.
    */
   texts: string[];
-  /** The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster. */
+  /**
+   * The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be
+   * combined with `texts`.
+   */
   data: Uint8Array[];
   /** Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster. */
   topic: string;
@@ -1226,7 +1234,7 @@ export interface WatchRumorsResponse {
   resumeToken: string;
 }
 
-/** The first response on a watch stream, which confirms that the watch is established. */
+/** The first response of WatchRumors and WatchEvents, which confirms that the watch is established. */
 export interface Subscribed {
   /**
    * True if the resume token belongs to a different log, for example because the node restarted without its data or was
@@ -1807,7 +1815,7 @@ export interface GetVersionVectorRequest {
 
 /** Response message for NodeService.GetVersionVector. */
 export interface GetVersionVectorResponse {
-  /** The version vector, with one entry per origin, in the order in which the origins were first seen. */
+  /** The version vector, with one entry per origin or, in a cluster, one entry per origin and epoch. */
   versionVector: VersionVectorEntry[];
 }
 
@@ -1862,7 +1870,7 @@ export interface TraceEvent {
   peer: string;
   /**
    * The origin of the rumor or message. For EVENT_KIND_DOWNLOADING and EVENT_KIND_FOUND, this is the name of the node
-   * that has the file.
+   * that has the file. For EVENT_KIND_MEMBER, this is the name of the member.
    */
   origin: string;
   /** The rumor ID, or 0 if the event does not involve a rumor. */
@@ -1872,8 +1880,8 @@ export interface TraceEvent {
     | Gap
     | undefined;
   /**
-   * The payload of the rumor or message, unless `data` is set. For EVENT_KIND_DOWNLOAD_FAILED, this is the error
-   * message.
+   * The payload of a text message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. For EVENT_KIND_MEMBER
+   * and EVENT_KIND_JOIN_REFUSED, this is the gossip address of the member or of the node that refused the join.
    */
   text: string;
   /** The payload of a binary message. */
@@ -1888,11 +1896,17 @@ export interface TraceEvent {
   heads: boolean;
   /** The version vector that the peer sent. Set for EVENT_KIND_STATUS. */
   versionVector: VersionVectorEntry[];
-  /** The drop reason for EVENT_KIND_DROPPED, or the error reason for EVENT_KIND_DOWNLOAD_FAILED. */
+  /**
+   * The drop reason for EVENT_KIND_DROPPED, or the error reason for EVENT_KIND_DOWNLOAD_FAILED. Also set for
+   * EVENT_KIND_ROUTE_REPAIR, EVENT_KIND_MEMBER and EVENT_KIND_JOIN_REFUSED, which document their values.
+   */
   reason: string;
   /** The size of the dropped datagram in bytes, or 0 if the size is unknown. Set for EVENT_KIND_DROPPED. */
   sizeBytes: number;
-  /** The recipient of a private message, or empty if the message is for all nodes. Set for EVENT_KIND_CLIENT. */
+  /**
+   * The recipient of a private message, or empty if the message is for all nodes. Set for EVENT_KIND_CLIENT. For
+   * EVENT_KIND_ROUTE_REPAIR, this is the node whose route is being repaired.
+   */
   destination: string;
   /** The remaining hop limit of the private message when it arrived. Set for EVENT_KIND_PRIVATE. */
   hopLimit: number;
@@ -1910,7 +1924,10 @@ export interface TraceEvent {
   searchId: number;
   /** The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED. */
   searchEndReason: SearchEndReason;
-  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  /**
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
+   * EVENT_KIND_MEMBER, this is the member's epoch.
+   */
   epoch?: string | undefined;
 }
 
@@ -4124,13 +4141,16 @@ export const NodeStorage: MessageFns<NodeStorage> = {
 };
 
 function createBaseSendMessageRequest(): SendMessageRequest {
-  return { text: "", destination: "", requestId: "", minReplicas: 0, timeout: undefined, data: undefined, topic: "" };
+  return { text: "", data: undefined, destination: "", requestId: "", minReplicas: 0, timeout: undefined, topic: "" };
 }
 
 export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   encode(message: SendMessageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.text !== "") {
       writer.uint32(10).string(message.text);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(50).bytes(message.data);
     }
     if (message.destination !== "") {
       writer.uint32(18).string(message.destination);
@@ -4143,9 +4163,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     }
     if (message.timeout !== undefined) {
       Duration.encode(message.timeout, writer.uint32(42).fork()).join();
-    }
-    if (message.data !== undefined) {
-      writer.uint32(50).bytes(message.data);
     }
     if (message.topic !== "") {
       writer.uint32(58).string(message.topic);
@@ -4172,6 +4189,14 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.data = reader.bytes();
             continue;
           }
           case 2: {
@@ -4206,14 +4231,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             message.timeout = Duration.decode(reader, reader.uint32());
             continue;
           }
-          case 6: {
-            if (tag !== 50) {
-              break;
-            }
-
-            message.data = reader.bytes();
-            continue;
-          }
           case 7: {
             if (tag !== 58) {
               break;
@@ -4237,6 +4254,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   fromJSON(object: any): SendMessageRequest {
     return {
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
       destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
       requestId: isSet(object.requestId)
         ? globalThis.String(object.requestId)
@@ -4249,7 +4267,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
         ? globalThis.Number(object.min_replicas)
         : 0,
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
-      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
       topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
     };
   },
@@ -4258,6 +4275,9 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     const obj: any = {};
     if (message.text !== "") {
       obj.text = message.text;
+    }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
     }
     if (message.destination !== "") {
       obj.destination = message.destination;
@@ -4271,9 +4291,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     if (message.timeout !== undefined) {
       obj.timeout = Duration.toJSON(message.timeout);
     }
-    if (message.data !== undefined) {
-      obj.data = base64FromBytes(message.data);
-    }
     if (message.topic !== "") {
       obj.topic = message.topic;
     }
@@ -4286,13 +4303,13 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   fromPartial(object: DeepPartial<SendMessageRequest>): SendMessageRequest {
     const message = createBaseSendMessageRequest();
     message.text = object.text ?? "";
+    message.data = object.data ?? undefined;
     message.destination = object.destination ?? "";
     message.requestId = object.requestId ?? "";
     message.minReplicas = object.minReplicas ?? 0;
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
-    message.data = object.data ?? undefined;
     message.topic = object.topic ?? "";
     return message;
   },

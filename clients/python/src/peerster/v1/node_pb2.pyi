@@ -32,6 +32,9 @@ PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or Batc
 `request_id`.
 
 In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
+
+This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
+tolerate values that they do not know.
 """
 
 import builtins
@@ -507,11 +510,9 @@ class NodeMessage(google.protobuf.message.Message):
     For a gap, this is the last skipped ID.
     """
     text: builtins.str
-    """The payload of a text message. Empty for a binary message and for a gap. Route rumors have no payload and do not
-    appear in the log.
-    """
+    """The payload of a text message. Reads as an empty string for a binary message, a gap and a reset."""
     data: builtins.bytes
-    """The payload of a binary message. Unset for a text message and for a gap."""
+    """The payload of a binary message. Unset for a text message, a gap and a reset."""
     topic: builtins.str
     """The topic of the message. Empty if the message has none."""
     received_from: builtins.str
@@ -553,7 +554,7 @@ class NodeMessage(google.protobuf.message.Message):
         origin: builtins.str = ...,
         id: builtins.int = ...,
         text: builtins.str = ...,
-        data: builtins.bytes | None = ...,
+        data: builtins.bytes = ...,
         topic: builtins.str = ...,
         gap: global___Gap | None = ...,
         received_from: builtins.str = ...,
@@ -564,12 +565,12 @@ class NodeMessage(google.protobuf.message.Message):
         node: builtins.str = ...,
         epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap", "payload", b"payload", "text", b"text"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
 global___NodeMessage = NodeMessage
 
@@ -1038,15 +1039,19 @@ class SendMessageRequest(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
     DESTINATION_FIELD_NUMBER: builtins.int
     REQUEST_ID_FIELD_NUMBER: builtins.int
     MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
     TOPIC_FIELD_NUMBER: builtins.int
     text: builtins.str
     """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
     Exactly one of `text` and `data` is required.
+    """
+    data: builtins.bytes
+    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+    `destination`.
     """
     destination: builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
@@ -1065,10 +1070,6 @@ class SendMessageRequest(google.protobuf.message.Message):
     rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
     `maxNeighbors` + 1 (8 by default), however large the cluster is.
     """
-    data: builtins.bytes
-    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-    `destination`.
-    """
     topic: builtins.str
     """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
     and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
@@ -1084,16 +1085,16 @@ class SendMessageRequest(google.protobuf.message.Message):
         self,
         *,
         text: builtins.str = ...,
+        data: builtins.bytes = ...,
         destination: builtins.str = ...,
         request_id: builtins.str = ...,
         min_replicas: builtins.int = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
-        data: builtins.bytes | None = ...,
         topic: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_data", b"_data", "data", b"data", "timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_data", b"_data", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
+    def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
 global___SendMessageRequest = SendMessageRequest
 
@@ -1131,7 +1132,11 @@ global___SendMessageResponse = SendMessageResponse
 
 @typing.final
 class BatchSendMessagesRequest(google.protobuf.message.Message):
-    """Request message for NodeService.BatchSendMessages."""
+    """Request message for NodeService.BatchSendMessages.
+
+    A batch contains either text messages or binary messages. `texts` and `data` are not a `oneof`, because a `oneof`
+    cannot contain repeated fields. A request that sets both fails with INVALID_REQUEST.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1160,7 +1165,9 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
 
     @property
     def data(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
-        """The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster."""
+        """The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be
+        combined with `texts`.
+        """
 
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
@@ -1422,7 +1429,7 @@ global___WatchRumorsResponse = WatchRumorsResponse
 
 @typing.final
 class Subscribed(google.protobuf.message.Message):
-    """The first response on a watch stream, which confirms that the watch is established."""
+    """The first response of WatchRumors and WatchEvents, which confirms that the watch is established."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2810,7 +2817,7 @@ class GetVersionVectorResponse(google.protobuf.message.Message):
     VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
-        """The version vector, with one entry per origin, in the order in which the origins were first seen."""
+        """The version vector, with one entry per origin or, in a cluster, one entry per origin and epoch."""
 
     def __init__(
         self,
@@ -2957,13 +2964,13 @@ class TraceEvent(google.protobuf.message.Message):
     """The address (`ip:port`) of the peer that was involved in the event. Empty if no peer was involved."""
     origin: builtins.str
     """The origin of the rumor or message. For EVENT_KIND_DOWNLOADING and EVENT_KIND_FOUND, this is the name of the node
-    that has the file.
+    that has the file. For EVENT_KIND_MEMBER, this is the name of the member.
     """
     id: builtins.int
     """The rumor ID, or 0 if the event does not involve a rumor."""
     text: builtins.str
-    """The payload of the rumor or message, unless `data` is set. For EVENT_KIND_DOWNLOAD_FAILED, this is the error
-    message.
+    """The payload of a text message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. For EVENT_KIND_MEMBER
+    and EVENT_KIND_JOIN_REFUSED, this is the gossip address of the member or of the node that refused the join.
     """
     data: builtins.bytes
     """The payload of a binary message."""
@@ -2974,11 +2981,15 @@ class TraceEvent(google.protobuf.message.Message):
     heads: builtins.bool
     """True if the coin came up heads, which means that the node continues mongering the rumor. Set for EVENT_KIND_COIN."""
     reason: builtins.str
-    """The drop reason for EVENT_KIND_DROPPED, or the error reason for EVENT_KIND_DOWNLOAD_FAILED."""
+    """The drop reason for EVENT_KIND_DROPPED, or the error reason for EVENT_KIND_DOWNLOAD_FAILED. Also set for
+    EVENT_KIND_ROUTE_REPAIR, EVENT_KIND_MEMBER and EVENT_KIND_JOIN_REFUSED, which document their values.
+    """
     size_bytes: builtins.int
     """The size of the dropped datagram in bytes, or 0 if the size is unknown. Set for EVENT_KIND_DROPPED."""
     destination: builtins.str
-    """The recipient of a private message, or empty if the message is for all nodes. Set for EVENT_KIND_CLIENT."""
+    """The recipient of a private message, or empty if the message is for all nodes. Set for EVENT_KIND_CLIENT. For
+    EVENT_KIND_ROUTE_REPAIR, this is the node whose route is being repaired.
+    """
     hop_limit: builtins.int
     """The remaining hop limit of the private message when it arrived. Set for EVENT_KIND_PRIVATE."""
     file_name: builtins.str
@@ -2992,7 +3003,9 @@ class TraceEvent(google.protobuf.message.Message):
     search_end_reason: global___SearchEndReason.ValueType
     """The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED."""
     epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
+    EVENT_KIND_MEMBER, this is the member's epoch.
+    """
     @property
     def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """The time at which the event occurred."""
@@ -3019,7 +3032,7 @@ class TraceEvent(google.protobuf.message.Message):
         id: builtins.int = ...,
         gap: global___Gap | None = ...,
         text: builtins.str = ...,
-        data: builtins.bytes | None = ...,
+        data: builtins.bytes = ...,
         topic: builtins.str = ...,
         accepted: builtins.bool = ...,
         heads: builtins.bool = ...,
@@ -3036,12 +3049,12 @@ class TraceEvent(google.protobuf.message.Message):
         search_end_reason: global___SearchEndReason.ValueType = ...,
         epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "found", b"found", "gap", b"gap", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "accepted", b"accepted", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "found", b"found", "gap", b"gap", "payload", b"payload", "text", b"text", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "payload", b"payload", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
 global___TraceEvent = TraceEvent
 

@@ -32,6 +32,9 @@ PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or Batc
 `request_id`.
 
 In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
+
+This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
+tolerate values that they do not know.
 """
 
 import abc
