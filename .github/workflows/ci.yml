@@ -24,7 +24,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The breaking change check needs the release tags.
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:

@@ -1,40 +1,24 @@
-// Fails if the .proto files in ./proto have breaking changes since the latest release. The compatibility rules are
-// configured in proto/buf.yaml.
+// Fails if the .proto files in ./proto break the frozen package peerster.v1. The compatibility rules are configured in
+// proto/buf.yaml. The baseline is a committed Buf image, so the check needs neither tags nor Git history.
 //
-//   node scripts/check/breaking-changes.mjs
+//   node scripts/check/breaking-changes.mjs             compares ./proto with the baseline
+//   node scripts/check/breaking-changes.mjs --update    compares, and then freezes the additions to peerster.v1 too
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 
 const BUF = fileURLToPath(new URL('../../node_modules/.bin/buf', import.meta.url));
+const BASELINE = 'scripts/check/api-baseline.binpb';
 
-const releaseTag = findLatestReleaseTag();
-if (releaseTag === undefined) {
-  console.log('NOTE No release tag (vX.Y.Z) found in the Git history, so the API was not compared with a release.');
-} else if (!isCompatibleWith(releaseTag)) {
-  console.error(`The API is incompatible with ${releaseTag}. Add a new field or method and keep the released one.`);
+const { values } = parseArgs({ options: { update: { type: 'boolean' } } });
+if (!existsSync(BASELINE)) {
+  console.error(`${BASELINE} is missing. Restore it from Git, and run this script in the repository's root directory.`);
   process.exitCode = 1;
-}
-
-/** Returns the highest release tag that is an ancestor of HEAD, ignoring prereleases. */
-function findLatestReleaseTag() {
-  // An unpacked source archive has no Git history. Return early, or Git could find the tags of an enclosing repository.
-  if (!existsSync('.git')) return undefined;
-  const tags = execFileSync('git', ['tag', '--merged', 'HEAD', '--sort=-version:refname'], { encoding: 'utf8' });
-  return /^v\d+\.\d+\.\d+$/m.exec(tags)?.[0];
-}
-
-/** @param {string} tag */
-function isCompatibleWith(tag) {
-  const directory = mkdtempSync(join(tmpdir(), 'peerster-release-api-'));
-  try {
-    // Pass buf a tar archive. Given a Git reference, buf would clone the whole repository.
-    const archive = join(directory, 'proto.tar');
-    execFileSync('git', ['archive', '--output', archive, `refs/tags/${tag}:proto`]);
-    return spawnSync(BUF, ['breaking', 'proto', '--against', archive], { stdio: 'inherit' }).status === 0;
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+} else if (spawnSync(BUF, ['breaking', 'proto', '--against', BASELINE], { stdio: 'inherit' }).status !== 0) {
+  console.error(`peerster.v1 is incompatible with ${BASELINE}. Add a new field or method and keep the existing one.`);
+  process.exitCode = 1;
+} else if (values.update) {
+  // Without source info, the baseline is small and does not change when a comment does.
+  execFileSync(BUF, ['build', 'proto', '--path', 'proto/peerster/v1', '--exclude-source-info', '--output', BASELINE]);
 }

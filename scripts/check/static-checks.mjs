@@ -14,7 +14,7 @@ const CHECKS = {
   'lint and type check': npmScript('lint:code', '--type-check'),
   spelling: npmScript('lint:spelling'),
   'protobuf lint': npmScript('lint:proto'),
-  'API is compatible with the latest release': ['node', 'scripts/check/breaking-changes.mjs'],
+  'API is compatible with its baseline': ['node', 'scripts/check/breaking-changes.mjs'],
   'generated code is up to date': ['node', 'scripts/generate/checksums.mjs'],
   'generated references are up to date': ['node', 'scripts/docs/main.mjs', '--check'],
 };
