@@ -6,8 +6,16 @@
 // either. Nodes of the EPFL course (CS-438) therefore fail to decode the datagram, whereas they would skip an unknown
 // field and accept the packet. The name has the same position in every format, so that a node can report a format that
 // it does not support. Only the encrypted datagrams that follow a hello omit the name (encryption/format.ts).
+// The high four bits of the format are the protocol version minus one, and the low four bits are the datagram type (N8).
 
-import { CLUSTER_NAME_PATTERN, type ClusterHeader, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
+import {
+  CLUSTER_NAME_PATTERN,
+  type ClusterHeader,
+  hasOtherVersion,
+  MAX_CLUSTER_NAME_BYTES,
+  typeOfFormat,
+  VERSION_NOTICE_TYPE,
+} from '../core/protocol/cluster.js';
 import type { NodeEvent } from '../core/protocol/events.js';
 import type { Peer } from '../core/protocol/peer.js';
 import { EncryptedFormat, type EncryptedKind, followsHello, kindByFormat } from './encryption/format.js';
@@ -61,6 +69,13 @@ export function withClusterHeader(packet: Uint8Array, cluster: string | undefine
   return datagram;
 }
 
+/** Returns the datagram with which a node refuses another protocol version, without a MAC (N9). */
+export function createVersionNotice(cluster: string): Uint8Array {
+  const notice = withClusterHeader(new Uint8Array(0), cluster);
+  notice[1] = VERSION_NOTICE_TYPE;
+  return notice;
+}
+
 /**
  * Checks whether a node in `cluster` may decode a datagram, or decrypt it if the node has a cluster key. Returns
  * undefined if it may, and otherwise the event that reports the drop.
@@ -80,7 +95,10 @@ export function checkClusterHeader(
   if (header === undefined) return { ...dropped, reason: hasMarker ? 'malformed' : 'wrong-cluster' };
   if (header.cluster !== cluster) return { ...dropped, reason: 'wrong-cluster', header };
   if (header.format === EncryptedFormat.hello) return hasKey ? undefined : { ...dropped, reason: 'no-key', header };
-  return { ...dropped, reason: header.format === PLAIN_FORMAT ? 'unencrypted' : 'unknown-kind', header };
+  if (!hasKey) return { ...dropped, reason: 'unknown-kind', header };
+  if (typeOfFormat(header.format) === PLAIN_FORMAT) return { ...dropped, reason: 'unencrypted', header };
+  // Anyone can forge a header, so the encryption layer authenticates another version before reporting it.
+  return hasOtherVersion(header, cluster) ? undefined : { ...dropped, reason: 'unknown-kind' };
 }
 
 function hasPlainHeader(datagram: Uint8Array, cluster: string): boolean {

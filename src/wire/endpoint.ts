@@ -7,7 +7,7 @@
 // encryption/encryption-layer.ts.
 
 import { Node, type NodeOptions } from '../core/node.js';
-import { clusterHeaderBytes } from '../core/protocol/cluster.js';
+import { clusterHeaderBytes, hasOtherVersion, typeOfFormat } from '../core/protocol/cluster.js';
 import type { ClockWarning, ExpiredAddress, Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
@@ -20,7 +20,13 @@ import {
   type Rumor,
   type TreeStatus,
 } from '../core/protocol/packet.js';
-import { checkClusterHeader, withClusterHeader, withoutClusterHeader } from './cluster-header.js';
+import {
+  checkClusterHeader,
+  createVersionNotice,
+  PLAIN_FORMAT,
+  withClusterHeader,
+  withoutClusterHeader,
+} from './cluster-header.js';
 import {
   type Bundle,
   bundle,
@@ -47,6 +53,9 @@ import { PathLayer } from './path-layer.js';
  */
 const MAX_SHARED_BUFFER_BYTES = 16_384;
 
+/** Minimum interval between unauthenticated version notices, in milliseconds. */
+const MIN_VERSION_NOTICE_INTERVAL_MS = 10;
+
 /** Wraps a `Node` with the codec, a send queue and packet counters, so that the host deals only with datagrams. */
 export class Endpoint implements Outbox {
   readonly node: Node;
@@ -54,6 +63,7 @@ export class Endpoint implements Outbox {
   private readonly sendQueue: SendQueue;
   private readonly encryption: EncryptionLayer | undefined;
   private pathLayer: PathLayer | undefined;
+  private versionNoticeSentAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: EndpointOptions) {
     const { cluster, encryption, address } = options;
@@ -77,12 +87,23 @@ export class Endpoint implements Outbox {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     if (this.encryption === undefined) {
       const rejection = checkClusterHeader(bytes, this.options.cluster, from);
-      return rejection === undefined ? this.onPlaintext(bytes, from, bytes.length, now) : this.emit(rejection);
+      return rejection === undefined ? this.onPlaintext(bytes, from, bytes.length, now) : this.reject(rejection, now);
     }
     this.node.advanceTo(now);
     const plaintext = this.encryption.receive(bytes, from);
     if (plaintext?.length === 0) this.options.counters.countIn('encryption', bytes.length);
     else if (plaintext !== undefined) this.onPlaintext(plaintext, from, bytes.length, now);
+  }
+
+  /** Reports a datagram with an unacceptable header, and refuses an unencrypted packet of another version (N9). */
+  private reject(event: NodeEvent, now: number): void {
+    this.emit(event);
+    if (event.kind !== 'dropped' || event.header === undefined) return;
+    const { header, from } = event;
+    if (!hasOtherVersion(header, this.options.cluster) || typeOfFormat(header.format) !== PLAIN_FORMAT) return;
+    if (now - this.versionNoticeSentAt < MIN_VERSION_NOTICE_INTERVAL_MS) return;
+    this.versionNoticeSentAt = now;
+    this.options.host.send(createVersionNotice(header.cluster), from);
   }
 
   /** Decodes the contents of a datagram of `size` bytes and passes the packet to the node. */

@@ -55,6 +55,28 @@ function corruptLog(): void {
 }
 
 describe('peerster log', () => {
+  test('every subcommand refuses a directory with a later format version and changes nothing', async () => {
+    const [backup, target] = [`${data}-backup`, `${data}-target`];
+    expect((await run('backup', data, backup)).status).toBe(0);
+    writeFileSync(join(data, 'FORMAT_VERSION'), '2\n');
+    const readAll = () =>
+      readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) => [
+        entry.name,
+        entry.isFile() && readFileSync(join(entry.parentPath, entry.name), 'hex'),
+      ]);
+    const before = readAll();
+    for (const argv of [
+      ['check', data],
+      ['export', data, '--skip-damaged'],
+      ['compact', data, '--skip-damaged'],
+      ['backup', data, target],
+      ['restore', data, target],
+      ['restore', backup, data, '--replace'],
+    ])
+      expect((await run(...argv)).status).toMatch(/has format version 2, but .* supports only version 1/);
+    expect(readAll()).toEqual(before);
+  });
+
   test('log check lists the segments and reports that the log is intact', async () => {
     const { status, out } = await run('check', data);
     expect(out).toMatch(/^SEGMENT +MESSAGES +SIZE +CREATED\n00000001\.segment +1 to 3 /);

@@ -9,6 +9,7 @@ import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { toVisible } from '../../node/log-reader.js';
+import { checkDataVersion } from '../../node/storage/data-version.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
 import { compactLog } from '../../node/storage/log/compact-log.js';
@@ -124,7 +125,10 @@ function subcommandParser(
   for (const [form, description] of directories) parser.argument(form, description);
   for (const [form, description] of options) parser.option(form, description);
   parser.addHelpText('after', `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`);
-  return parser.action((directory: string) => run(directory, parser.opts(), io, parser.args[1] ?? ''));
+  return parser.action((directory: string) => {
+    for (const path of parser.args) checkDataVersion(path);
+    return run(directory, parser.opts(), io, parser.args[1] ?? '');
+  });
 }
 
 const NOOP_READER: LogReader = { onStart() {}, onMessage() {} };
@@ -210,6 +214,7 @@ async function withDirectoryLock(directory: string, action: () => Promise<void>)
   const lock = await openAndLockFile(join(directory, 'chunks'));
   if (lock === undefined) throw new Error(`${directory} is in use by a running node; stop the node first`);
   try {
+    checkDataVersion(directory); // A later release may have converted the directory before the lock was acquired.
     await action();
   } finally {
     closeSync(lock);

@@ -17,3 +17,24 @@ export interface ClusterHeader {
   /** Format of the rest of the datagram. */
   readonly format: number;
 }
+
+/** The version of the cluster protocol that this release supports (N8). */
+export const CLUSTER_PROTOCOL_VERSION = 1;
+
+/** The datagram type with which a node refuses another protocol version (N9). */
+export const VERSION_NOTICE_TYPE = 0;
+
+/** Returns the protocol version of a format byte, whose high four bits are the version minus one. */
+export function versionOfFormat(format: number): number {
+  return (format >> 4) + 1;
+}
+
+/** Returns the datagram type of a format byte. In version 1, the type equals the format. */
+export function typeOfFormat(format: number): number {
+  return format & 0x0f;
+}
+
+/** Returns whether a header belongs to `cluster` but has a protocol version that this release does not support. */
+export function hasOtherVersion(header: ClusterHeader, cluster: string | undefined): boolean {
+  return header.cluster === cluster && versionOfFormat(header.format) !== CLUSTER_PROTOCOL_VERSION;
+}

@@ -2,10 +2,13 @@
 
 import type { DrainReport } from '../../core/node/drain.js';
 import type { Node, PeerInfo } from '../../core/node.js';
+import { formatAddress } from '../../core/protocol/address.js';
+import { hasOtherVersion, typeOfFormat, VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../text/escape-name.js';
+import { describeOtherVersion } from '../logging/cluster-warnings.js';
 import { requireMembership } from './membership.js';
 import type { JoinOptions, NodeClock } from './node-control.js';
 
@@ -97,7 +100,15 @@ export abstract class NodeControlBase {
     const listReached = (): string[] => seeds.filter((seed) => membership.hasReached(seed));
     const failed = new AbortController();
     const candidates = new Set(seeds);
-    const stopListening = this.onEvent(new Set(['join-refused']), (event) => {
+    const stopListening = this.onEvent(new Set(['join-refused', 'dropped']), (event) => {
+      if (event.kind === 'dropped') {
+        const { reason, header, from } = event;
+        if (reason !== 'unknown-kind' || header === undefined || !hasOtherVersion(header, this.node.cluster)) return;
+        const address = formatAddress(from);
+        if (typeOfFormat(header.format) !== VERSION_NOTICE_TYPE || !candidates.delete(address)) return;
+        const message = `cannot join through ${address} because that node ${describeOtherVersion(header)}`;
+        if (candidates.size === 0) failed.abort(new PeersterError('INVALID_STATE', message, { address }));
+      }
       if (event.kind !== 'join-refused') return;
       candidates.delete(event.address);
       if (event.reason === 'name-in-use' || candidates.size === 0) failed.abort(joinRefusedError(name, event));

@@ -1,7 +1,12 @@
-// Warns about datagrams that a node drops because the sender's cluster name or cluster key differs from its own.
+// Warns about datagrams that a node drops because the sender's cluster name, key or protocol version differs from its own.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import type { ClusterHeader } from '../../core/protocol/cluster.js';
+import {
+  CLUSTER_PROTOCOL_VERSION,
+  type ClusterHeader,
+  hasOtherVersion,
+  versionOfFormat,
+} from '../../core/protocol/cluster.js';
 import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
@@ -42,7 +47,13 @@ function describeMismatch(own: string | undefined, header: ClusterHeader | undef
     return `this node is in cluster "${own}" but the sender is in no cluster; start the sender with -cluster=${own} (nodes of the EPFL course cannot join a cluster), ${otherwise}`;
   if (own === undefined)
     return `the sender is in cluster "${header.cluster}" but this node is in no cluster; start this node with -cluster=${header.cluster}, ${otherwise}`;
+  if (hasOtherVersion(header, own)) return `the sender ${describeOtherVersion(header)}`;
   if (own === header.cluster)
     return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
   return `the sender is in cluster "${header.cluster}" but this node is in cluster "${own}"; give both nodes the same -cluster, ${otherwise}`;
+}
+
+/** Describes a peer's unsupported protocol version. The caller supplies the subject of the sentence. */
+export function describeOtherVersion({ format }: ClusterHeader): string {
+  return `uses cluster protocol version ${versionOfFormat(format)}, but this node supports only version ${CLUSTER_PROTOCOL_VERSION}; upgrade this node`;
 }

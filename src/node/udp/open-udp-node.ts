@@ -31,6 +31,7 @@ import { processMemory } from '../process-memory.js';
 import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
+import { checkDataVersion } from '../storage/data-version.js';
 import type { Retention } from '../storage/log/log-store.js';
 import { checkSyncMode, type SyncMode } from '../sync-mode.js';
 import {
@@ -326,8 +327,10 @@ function resolveStartupPeers(addresses: readonly Address[], bound: Address, book
  */
 async function openData(directory: string, options: CheckedOptions, book: AddressBook, peers: Map<string, UdpPeer>) {
   const { memory, configured, report } = options;
+  checkDataVersion(directory); // Locking can create a file, so check first.
   const volume = await openDataDirectory(directory);
   try {
+    checkDataVersion(directory); // A later release may have converted the directory before the lock was acquired.
     // Import lazily because most nodes have no data directory.
     const { openLogDirectory } = await import('../storage/log/directory-disk.js');
     const { openNodeStorage } = await import('../storage/open-node-storage.js');

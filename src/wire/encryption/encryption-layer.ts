@@ -17,16 +17,22 @@
 
 import { bytesEqual } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import {
+  CLUSTER_PROTOCOL_VERSION,
+  typeOfFormat,
+  VERSION_NOTICE_TYPE,
+  versionOfFormat,
+} from '../../core/protocol/cluster.js';
 import type { Context, Peer } from '../../core/protocol/context.js';
-import type { DropReason } from '../../core/protocol/events.js';
+import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import { HandshakeType } from '../../core/protocol/link-packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { Timer } from '../../core/protocol/timers.js';
-import { checkClusterHeader, encryptedKindOf } from '../cluster-header.js';
+import { checkClusterHeader, encryptedKindOf, readClusterHeader } from '../cluster-header.js';
 import type { WirePacket } from '../codec.js';
 import { type EncryptionOptions, validateClusterKeys } from './cipher-suite.js';
-import { DATA_HEADER_BYTES, PREFIX_BYTES, readUint32 } from './format.js';
+import { DATA_HEADER_BYTES, EncryptedFormat, PREFIX_BYTES, readUint32 } from './format.js';
 import { type Confirmation, Handshaker, type Hello, type HelloReply } from './handshake.js';
 import { HELLO_RENEWAL_MS } from './hello-limiter.js';
 import type { ClusterKey, EncryptedSession } from './session.js';
@@ -201,8 +207,9 @@ export class EncryptionLayer implements Timer {
     return Math.min(this.context.settings.keepaliveInterval + KEEPALIVE_MARGIN_MS, MAX_ACK_INTERVAL_MS);
   }
 
-  private dispatch(datagram: Uint8Array, from: Peer): Uint8Array | DropReason {
+  private dispatch(datagram: Uint8Array, from: Peer): Uint8Array | DropReason | NodeEvent {
     if (datagram.length > LIMITS.datagramBytes) return 'oversize';
+    if (versionOfFormat(datagram[1] ?? 0) !== CLUSTER_PROTOCOL_VERSION) return this.onOtherVersion(datagram, from);
     const kind = encryptedKindOf(datagram);
     if (kind === undefined) return 'malformed';
     if (kind === 'hello') return this.onHello(datagram, from);
@@ -233,6 +240,22 @@ export class EncryptionLayer implements Timer {
     const plaintext = session.open(datagram, DATA_HEADER_BYTES);
     if (typeof plaintext !== 'string') this.onAuthentic(channel, channel.current, plaintext.length > 0);
     return plaintext;
+  }
+
+  /** Drops a datagram of another protocol version. The event includes the header only if the datagram is authentic. */
+  private onOtherVersion(datagram: Uint8Array, from: Peer): DropReason | NodeEvent {
+    const header = readClusterHeader(datagram);
+    if (header === undefined) return 'malformed';
+    const type = typeOfFormat(header.format);
+    if (type === EncryptedFormat.hello) {
+      const notice = this.handshaker.refuseHello(datagram, from, this.keys, this.context.now);
+      if (typeof notice === 'string') return notice;
+      this.options.transmit(notice, from, undefined);
+    } else if (type === VERSION_NOTICE_TYPE) {
+      const hello = this.channels.get(formatAddress(from))?.handshake?.hello;
+      if (hello === undefined || !this.handshaker.isAuthenticNotice(datagram, hello)) return 'unsolicited';
+    } else return 'unknown-kind';
+    return { kind: 'dropped', reason: 'unknown-kind', from, bytes: datagram.length, header };
   }
 
   private onHello(hello: Uint8Array, from: Peer): Uint8Array | DropReason {

@@ -1,0 +1,111 @@
+// Tests how a node treats the peers and data directories of a later release (N8 to N11 in docs/reference/protocol.md).
+
+import { createHmac, hkdfSync } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
+
+const KEY = Buffer.alloc(32, 1);
+const HELLO_KEY = Buffer.from(hkdfSync('sha256', KEY, '', 'peerster hello red', 32));
+const MISMATCH = 'uses cluster protocol version 2, but this node supports only version 1';
+
+const header = (format: number): Buffer => Buffer.from([7, format, 3, ...Buffer.from('red')]);
+
+function withMac(body: Buffer, suffix: Buffer = Buffer.alloc(0)): Buffer {
+  return Buffer.concat([body, createHmac('sha256', HELLO_KEY).update(body).update(suffix).digest().subarray(0, 16)]);
+}
+
+function createDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-versions-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+async function open(options: Partial<UdpNodeOptions>) {
+  const node = await openUdpNode({ name: 'ann', gossipAddress: '127.0.0.1:0', ...options });
+  onTestFinished(async () => {
+    node.close();
+    await node.closed;
+  });
+  return node;
+}
+
+/** Starts a member, and a socket that stands for a node of a later release. */
+async function start(hasKey: boolean) {
+  const keyFile = join(createDirectory(), 'key');
+  writeFileSync(keyFile, `${KEY.toString('base64')}\n`, { mode: 0o600 });
+  const warnings: string[] = [];
+  const node = await open({
+    cluster: 'red',
+    clusterKey: hasKey ? keyFile : undefined,
+    onDiagnostic: (_, message) => void warnings.push(message),
+  });
+  const socket = createSocket('udp4').bind(0, '127.0.0.1');
+  onTestFinished(() => void socket.close());
+  await once(socket, 'listening');
+  return {
+    node,
+    socket,
+    address: `127.0.0.1:${socket.address().port}`,
+    send: (bytes: Buffer) => socket.send(bytes, Number(node.info.gossipAddress.split(':')[1]), '127.0.0.1'),
+    listMismatches: () => warnings.filter((message) => message.includes(MISMATCH)),
+  };
+}
+
+describe('cluster protocol versions', () => {
+  test.for([false, true])('a node refuses a later version and warns once (key: %s)', async (hasKey) => {
+    const { socket, send, listMismatches } = await start(hasKey);
+    for (const fill of [1, 2]) {
+      const nonce = Buffer.alloc(24, fill);
+      send(hasKey ? withMac(Buffer.concat([header(0x12), nonce])) : header(0x11));
+      if (fill === 2 && !hasKey) break; // The second notice may be rate-limited.
+      const [reply] = await once(socket, 'message');
+      expect(reply).toEqual(hasKey ? withMac(header(0), nonce) : header(0));
+    }
+    expect(listMismatches()).toHaveLength(1);
+  });
+
+  test.for([false, true])('a join fails with both versions if the seed sends a notice (key: %s)', async (hasKey) => {
+    const { node, socket, address, send } = await start(hasKey);
+    socket.on('message', (hello) => send(hasKey ? withMac(header(0x10), hello.subarray(6, 30)) : header(0x10)));
+    await expect(node.join([address])).rejects.toThrow(`cannot join through ${address} because that node ${MISMATCH}`);
+  });
+
+  test('a node with a key ignores forged and replayed claims of another version', async () => {
+    const { node, socket, address, send, listMismatches } = await start(true);
+    const formats = new Set<number | undefined>();
+    socket.on('message', (datagram) => {
+      formats.add(datagram[1]);
+      send(withMac(header(0x10), Buffer.alloc(24)));
+      for (const format of [0x10, 0x11, 0x12, 0x15]) {
+        send(header(format));
+        send(Buffer.concat([header(format), Buffer.alloc(62)]));
+      }
+    });
+    await expect(node.join([address], { timeout: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    expect([listMismatches(), [...formats]]).toEqual([[], [2]]);
+  });
+});
+
+describe('data format versions', () => {
+  test.for([
+    ['2\n', 'has format version 2, but this release of Peerster supports only version 1'],
+    ['', 'does not contain a valid format version'],
+  ] as const)('a node refuses the version %j and leaves the directory unchanged', async ([version, message]) => {
+    const data = createDirectory();
+    writeFileSync(join(data, 'FORMAT_VERSION'), version);
+    await expect(open({ directories: { data } })).rejects.toThrow(message);
+    expect(readdirSync(data)).toEqual(['FORMAT_VERSION']);
+  });
+
+  test('a node accepts an explicit version 1', async () => {
+    const data = createDirectory();
+    writeFileSync(join(data, 'FORMAT_VERSION'), '1\n');
+    await open({ directories: { data } });
+    expect(readdirSync(data)).toContain('log');
+  });
+});
