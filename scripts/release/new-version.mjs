@@ -1,11 +1,7 @@
-// Implements the `version` and `postversion` hooks for `npm version`. npm updates only its own package, so these hooks
-// handle the Python and Go packages.
-//
-//   node scripts/release/new-version.mjs files   sets the Python and Go versions and dates the changelog entry
-//   node scripts/release/new-version.mjs tags    tags the Go modules at the commit that npm tagged
+// Implements the `version` hook for `npm version`. npm updates only its own package, so this hook sets the Python and Go
+// versions and dates the changelog entry. The release workflow tags the Go modules after the tests have passed.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { GO_MODULES } from './packages/go.mjs';
 
 const UNRELEASED = '## [Unreleased]\n';
 /** The Python and Go packages have their own copies of the version, because they must build without package.json. */
@@ -13,19 +9,8 @@ const VERSION_FILES = ['clients/python/src/peerster/__init__.py', 'clients/go/ve
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });
 
-switch (process.argv[2]) {
-  case 'files':
-    for (const path of VERSION_FILES) updateVersion(path);
-    updateChangelog();
-    break;
-  case 'tags':
-    for (const module of GO_MODULES)
-      git('tag', '--annotate', '--message', `${module} ${version}`, `${module}/v${version}`, `v${version}^{}`);
-    break;
-  default:
-    console.error('usage: node scripts/release/new-version.mjs files|tags');
-    process.exitCode = 2;
-}
+for (const path of VERSION_FILES) updateVersion(path);
+updateChangelog();
 
 function updateVersion(path) {
   const text = readFileSync(path, 'utf8');

@@ -1,4 +1,4 @@
-// Tests the release hooks of `npm version` in a temporary Git repository.
+// Tests the release hook of `npm version` in a temporary Git repository.
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -28,19 +28,14 @@ beforeEach(() => {
   git('commit', '--quiet', '--message', 'Begin');
 });
 
-test('npm version updates the changelog and the client versions, tags each Go module and rejects an empty release', () => {
+test('npm version updates the changelog and the client versions, tags the release and rejects an empty release', () => {
   run('npm', 'version', '7.8.9');
   expect(readFileSync(join(directory, 'CHANGELOG.md'), 'utf8')).toMatch(
     /^# Changelog\n\n## \[Unreleased\]\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
   );
   expect(readFileSync(join(directory, PYTHON_VERSION_FILE), 'utf8')).toContain('\n__version__ = "7.8.9"');
   expect(readFileSync(join(directory, GO_VERSION_FILE), 'utf8')).toContain('\nconst Version = "7.8.9"');
-  expect(git('tag', '--points-at', 'HEAD').split('\n')).toEqual([
-    'clients/go/gossipnode/v7.8.9',
-    'clients/go/v7.8.9',
-    'v7.8.9',
-    '',
-  ]);
+  expect(git('tag', '--points-at', 'HEAD')).toBe('v7.8.9\n');
   expect(git('status', '--short')).toBe('');
 
   expect(() => run('npm', 'version', '7.9.0'), 'a release without changelog entries').toThrow(

@@ -7,8 +7,8 @@ import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 /** Import path prefix of the Go modules. */
 const REPOSITORY = 'github.com/peerster/peerster';
-/** Directories of the Go modules, which are also the prefixes of their release tags. */
-export const GO_MODULES = ['clients/go', 'clients/go/gossipnode'];
+/** Directories of the Go modules, which are also the prefixes of the tags that the release workflow pushes. */
+const GO_MODULES = ['clients/go', 'clients/go/gossipnode'];
 const README = 'clients/go/README.md';
 
 /**
