@@ -33,7 +33,7 @@ receives every message once, unchanged and in the order of its sender. The compa
 | Publishing | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
 | Watching | WatchRumors | A pull consumer without acknowledgments, placed on the watcher's own server |
 | In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
-| On disk | \`-data\` with \`-sync=interval\` and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
+| On disk | \`--data\` with \`--sync=interval\` and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
 
 The workloads with an MTU of 1,500 run on the loopback interface of a network namespace. That path limits the packet
 size as Ethernet does, but adds no delay or loss.

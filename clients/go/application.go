@@ -60,7 +60,7 @@ func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.No
 // first snapshot is not missed. It fails with reason INVALID_STATE if the node runs without membership.
 func (a *Application) OnMemberChange(handler func(ctx context.Context, update *pb.WatchMembersResponse) error) error {
 	if !a.hasMembership {
-		message := fmt.Sprintf("node %s runs without membership: create the network with SelfOrganizing, or start the node with -join or -membership", a.Name())
+		message := fmt.Sprintf("node %s runs without membership: create the network with SelfOrganizing, or start the node with --join or --membership", a.Name())
 		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
 	}
 	a.onMemberChange = append(a.onMemberChange, handler)

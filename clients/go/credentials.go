@@ -25,12 +25,13 @@ import (
 )
 
 // WithTLS returns a dial option that enables TLS. The directory must contain ca.pem, client.pem and client-key.pem,
-// copied from the server's -tls directory. With a token, only ca.pem is required. An empty directory name disables TLS.
+// copied from the server's --tls directory. With a token, only ca.pem is required. An empty directory name
+// disables TLS.
 // The default is $PEERSTER_TLS.
 func WithTLS(directory string) grpc.DialOption { return tlsOption{directory: directory} }
 
-// WithToken returns a dial option that sends a bearer token from the server's -token-file with every call. If the token
-// is empty, no token is sent. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
+// WithToken returns a dial option that sends a bearer token from the server's --token-file with every call. If the
+// token is empty, no token is sent. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
 func WithToken(token string) grpc.DialOption { return tokenOption{token: token} }
 
 type tlsOption struct {
@@ -108,7 +109,7 @@ func (bearer) RequireTransportSecurity() bool { return false }
 // verification also succeeds through a tunnel or a container's port mapping.
 const serverName = "peerster"
 
-const copyAdvice = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory"
+const copyAdvice = "copy ca.pem, client.pem and client-key.pem from the server's --tls directory"
 
 // loadTLSConfig reads a client's certificate directory. A client with a token needs only ca.pem.
 func loadTLSConfig(directory string, hasToken bool) (*tls.Config, error) {
@@ -150,7 +151,7 @@ func readClientCertificate(certificatePath, keyPath string) (*tls.Certificate, e
 // readToken returns the first token in a token file. Each line has an optional scope followed by a token, and "#"
 // starts a comment.
 func readToken(file string) (string, error) {
-	content, err := readFile(file, "copy the server's -token-file")
+	content, err := readFile(file, "copy the server's --token-file")
 	if err != nil {
 		return "", err
 	}

@@ -161,7 +161,7 @@ var handshakeFailures = []struct{ substring, message string }{
 	{"x509: certificate signed by unknown authority", "the server's certificate is not signed by the authority in ca.pem: " + copyAdvice},
 	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired or is not yet valid: check the clocks of both machines, or run `peerster tls renew DIR` on the server"},
 	{"not " + serverName, "the server's certificate is not valid for the required name " + serverName},
-	{"first record does not look like a TLS handshake", "the server does not use TLS: start it with -tls=DIR, or connect without a certificate directory"},
+	{"first record does not look like a TLS handshake", "the server does not use TLS: start it with --tls=DIR, or connect without a certificate directory"},
 }
 
 // explainConnectionFailure returns a message for a known TLS handshake failure, or "" for any other status.

@@ -70,7 +70,7 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	case n.process == nil:
 		return unsupported("cannot restart %v: only nodes in a network or started by StartNode can be restarted", n)
 	case memory == npb.NodeMemory_NODE_MEMORY_KEPT:
-		return unsupported("cannot restart %v with KeepMemory: a process loses its in-memory state when it is killed; start the node with -data=DIR instead", n)
+		return unsupported("cannot restart %v with KeepMemory: a process loses its in-memory state when it is killed; start the node with --data=DIR instead", n)
 	}
 	if err := n.process.restart(ctx); err != nil {
 		return err

@@ -52,18 +52,19 @@ func pinPorts(args []string, apiAddress, gossipAddress string) []string {
 	_, apiPort, _ := net.SplitHostPort(apiAddress)
 	pinned := append(slices.Clone(args), "-UIPort="+apiPort)
 	// The reported gossip address can differ from the address that the node binds, so use only its port.
-	if host, port, _ := net.SplitHostPort(lastFlagValue(args, "gossipAddr")); port == "0" {
+	if host, port, _ := net.SplitHostPort(lastFlagValue(args, "gossip-addr", "gossipAddr")); port == "0" {
 		_, port, _ = net.SplitHostPort(gossipAddress)
 		pinned = append(pinned, "-gossipAddr="+net.JoinHostPort(host, port))
 	}
 	return pinned
 }
 
-// lastFlagValue returns the last value of a flag that is written as "-name=value" or "-name value".
-func lastFlagValue(args []string, name string) (last string) {
+// lastFlagValue returns the last value of a flag that has any of the given names, with one or two dashes.
+// The value follows an equals sign or is the next argument.
+func lastFlagValue(args []string, names ...string) (last string) {
 	for i, arg := range args {
 		flag, value, hasValue := strings.Cut(arg, "=")
-		if flag != "-"+name && flag != "--"+name {
+		if !strings.HasPrefix(flag, "-") || !slices.Contains(names, strings.TrimLeft(flag, "-")) {
 			continue
 		}
 		if !hasValue && i+1 < len(args) {

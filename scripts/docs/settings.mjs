@@ -129,7 +129,7 @@ export async function settingsReference() {
 
 ## Settings
 
-Settings are the protocol parameters that you can change, with \`peerster node -set=NAME=VALUE\` or under \`settings\` in a
+Settings are the protocol parameters that you can change, with \`peerster node --set=NAME=VALUE\` or under \`settings\` in a
 network file. The GetNode RPC returns the values that a node uses.
 
 | Type | Values |

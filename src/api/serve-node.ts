@@ -67,10 +67,13 @@ function guardMethod(name: string, method: RpcMethod, filesDisabledReason?: stri
   return { ...method, call };
 }
 
-/** Returns AttachmentService stubs that tell the client to use -allow-attach, without loading the service's code. */
+/** Returns AttachmentService stubs that tell the client to use --allow-attach, without loading the service's code. */
 function createAttachmentStubs(): RpcMethod[] {
   const call = (): never => {
-    throw new PeersterError('UNSUPPORTED', 'this node does not allow a testbed to attach; start it with -allow-attach');
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'this node does not allow a testbed to attach; start it with --allow-attach',
+    );
   };
   return listMethodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
     path,

@@ -11,17 +11,17 @@ import { commandWithGoFlags, type Flag, type FlagValues, parseInteger } from './
 import type { Io } from './io.js';
 
 async function run(values: FlagValues, io: Io): Promise<number> {
-  const port = parseInteger('-UIPort', values.get('UIPort') as string, 1, 65_535);
+  const port = parseInteger('--ui-port', values.get('ui-port') as string, 1, 65_535);
   const request = parseClientRequest(values);
   if (typeof request === 'string') {
     io.out(`${request}\n`);
     if (request === BAD_FLAG_COMBINATION_MESSAGE)
       io.err(
-        'peerster client: specify an action, for example -msg=hello; use -help to list the valid flag combinations\n',
+        'peerster client: specify an action, for example --msg=hello; use --help to list the valid flag combinations\n',
       );
     return 1;
   }
-  const host = values.get('UIAddr') as string;
+  const host = values.get('ui-addr') as string;
   const address = `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
   try {
     const response = await call({ address, tls: values.get('tls'), tokenFile: values.get('token-file') }, request);
@@ -46,8 +46,8 @@ function reportFailure(error: ServiceError, address: string, values: FlagValues,
 }
 
 /**
- * Prints a warning and returns the exit status, which is 0 unless -strict is set. The course's UDP client cannot detect
- * these failures, so scripts written for that client expect success.
+ * Prints a warning and returns the exit status, which is 0 unless --strict is set. The course's UDP client cannot
+ * detect these failures, so scripts written for that client expect success.
  */
 function warn(message: string, values: FlagValues, io: Io): number {
   io.err(`peerster client: ${message}\n`);
@@ -55,9 +55,10 @@ function warn(message: string, values: FlagValues, io: Io): number {
 }
 
 export const CLIENT_FLAGS: readonly Flag[] = [
-  { name: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: "the node's UIPort" },
+  { name: 'ui-port', alias: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: "the node's UIPort" },
   {
-    name: 'UIAddr',
+    name: 'ui-addr',
+    alias: 'UIAddr',
     placeholder: 'ADDRESS',
     defaultValue: '127.0.0.1',
     description: "the node's host name or IP address",
@@ -68,7 +69,7 @@ export const CLIENT_FLAGS: readonly Flag[] = [
     description: 'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
   },
   { name: 'token-file', placeholder: 'FILE', description: 'authenticate with the bearer token in this file' },
-  { name: 'msg', placeholder: 'TEXT', description: 'message to publish, or to send privately with -dest' },
+  { name: 'msg', placeholder: 'TEXT', description: 'message to publish, or to send privately with --dest' },
   {
     name: 'dest',
     alias: 'Dest',
@@ -78,12 +79,12 @@ export const CLIENT_FLAGS: readonly Flag[] = [
   {
     name: 'file',
     placeholder: 'NAME',
-    description: 'name of the file to share from _SharedFiles, or of the file to create with -request',
+    description: 'name of the file to share from _SharedFiles, or of the file to create with --request',
   },
   {
     name: 'index',
     placeholder: 'NAME',
-    description: 'share this file from _SharedFiles; same as -file without -request',
+    description: 'share this file from _SharedFiles; same as --file without --request',
   },
   { name: 'request', placeholder: 'HASH', description: 'download the file with this metahash (64 hex digits)' },
   {
@@ -109,26 +110,27 @@ with the client from the EPFL course (CS-438).
 `;
 
 const CLIENT_NOTES = `Valid flag combinations:
-  -msg                        publish a rumor to all nodes
-  -msg -dest                  send a private message
-  -file or -index             share a file
-  -file -request [-dest]      download a file
-  -keywords [-budget]         search for files
+  --msg                       publish a rumor to all nodes
+  --msg --dest                send a private message
+  --file or --index           share a file
+  --file --request [--dest]   download a file
+  --keywords [--budget]       search for files
 
 Any other combination prints "ERROR (Bad argument combination)" and exits with
-status 1. If there is no route to -dest or the file does not exist, the client
+status 1. If there is no route to --dest or the file does not exist, the client
 reports the problem on standard error. The client does not wait for downloads or
 searches to finish.
 
 Examples:
-  peerster client -UIPort=10000 -msg=hello
-  peerster client -UIPort 10001 -msg "only for bob" -dest bob
-  peerster client -UIPort=10000 -file=film.mp4
-  peerster client -UIPort=10001 -file=copy.mp4 -request=9f86…0a08 -dest=alice
+  peerster client --ui-port=10000 --msg=hello
+  peerster client --ui-port 10001 --msg "only for bob" --dest bob
+  peerster client --ui-port=10000 --file=film.mp4
+  peerster client --ui-port=10001 --file=copy.mp4 --request=9f86…0a08 \\
+    --dest=alice
 
 The client waits up to 3 s for the node. If the node does not respond, the
 client prints a warning to standard error and exits with status 0, as a UDP
-client would. With -strict, it exits with status 1.
+client would. With --strict, it exits with status 1.
 `;
 
 /** The `peerster client` command, which sends one request to a node and exits. */
@@ -224,7 +226,7 @@ const FLAG_ORDER = ['msg', 'dest', 'file', 'index', 'request', 'keywords', 'budg
  * Translates the flags into a gRPC request. As in the course's Go client, an empty flag is treated as unset.
  *
  * @returns The request, or the error line to print.
- * @throws UsageError if -budget is invalid.
+ * @throws UsageError if --budget is invalid.
  */
 export function parseClientRequest(
   values: FlagValues,
@@ -245,7 +247,7 @@ export function parseClientRequest(
       return buildDownloadRequest(valueOf('request'), valueOf('file'), valueOf('dest'));
     case 'keywords':
     case 'keywords budget': {
-      const budget = parseInteger('-budget', valueOf('budget') || '0', 0, Number.MAX_SAFE_INTEGER);
+      const budget = parseInteger('--budget', valueOf('budget') || '0', 0, Number.MAX_SAFE_INTEGER);
       return {
         method: 'searchFiles',
         request: { keywords: valueOf('keywords').split(',').filter(Boolean), budget: BigInt(budget) },

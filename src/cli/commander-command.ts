@@ -2,7 +2,7 @@
 // share.
 //
 // The adapter writes all output through `Io`, formats errors as one line, and reads options from environment variables.
-// Commands that must accept the EPFL course's single-dash flags use go-flags.ts instead.
+// Commands that must accept the command lines of the EPFL course's Go programs use go-flags.ts instead.
 
 import { CommanderError, InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import type { Credentials } from '../../clients/typescript/src/credentials.js';
@@ -69,6 +69,7 @@ function configure(parser: Parser, io: Io): void {
   });
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
   allowNegativeArguments(parser);
+  allowOneOrTwoDashes(parser);
   const showsVariables = (title: string): boolean =>
     parser.options.some(
       (option) => (option.helpGroupHeading ?? 'Options:') === title && isVariableInHelp(option, parser),
@@ -76,6 +77,41 @@ function configure(parser: Parser, io: Io): void {
   const styleTitle = (title: string): string =>
     showsVariables(title) ? title.replace(/:$/, ' [and environment variables]:') : title;
   parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
+}
+
+/** Makes the parser accept every option with one or two dashes, as `peerster node` does. */
+function allowOneOrTwoDashes(parser: Parser): void {
+  const parseOptions = parser.parseOptions.bind(parser);
+  parser.parseOptions = (argv) => parseOptions(normalizeDashes(parser, argv));
+}
+
+/**
+ * Rewrites the parser's options to their two-dash names. Option values and the words after `--` are left unchanged.
+ * Each subcommand rewrites its own options, including the help option.
+ */
+function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
+  const words = [...argv];
+  let isInSubcommand = false;
+  for (let i = 0; i < words.length && words[i] !== '--'; i++) {
+    const word = words[i] as string;
+    const [name = '', value] = word.split(/=(.*)/s);
+    const option = findOption(parser, name);
+    if (option !== undefined) {
+      words[i] = `${option.long}${word.slice(name.length)}`;
+      if (option.required && value === undefined) i++;
+    } else if (!isInSubcommand && /^--?h(elp)?$/.test(word)) words[i] = '--help';
+    // Commander would read an unknown option such as -about as the short option -a with the value "bout".
+    else if (/^-[a-z][a-z-]+$/i.test(name) && findOption(parser, name.slice(0, 2)) !== undefined) words[i] = `-${word}`;
+    else isInSubcommand ||= parser.commands.some((each) => [each.name(), ...each.aliases()].includes(word));
+  }
+  return words;
+}
+
+/** Returns the option that a word such as `--json` or `-json` names, by its long or short name. */
+export function findOption({ options }: Parser, word: string): Option | undefined {
+  if (!word.startsWith('-')) return undefined;
+  const withoutDashes = (name: string | undefined) => name?.replace(/^--?/, '');
+  return options.find(({ long, short }) => [long, short].map(withoutDashes).includes(withoutDashes(word)));
 }
 
 /**

@@ -5,7 +5,7 @@
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
-import { commanderCommand, parseUiAddress, readCredentials } from './commander-command.js';
+import { commanderCommand, findOption, parseUiAddress, readCredentials } from './commander-command.js';
 import { readEnvVar } from './go-flags.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
@@ -146,10 +146,6 @@ async function listCandidates(context: CursorContext, prefix: string, io: Io): P
 /** Returns the long and short names of an option, including their dashes. */
 function getOptionNames({ long, short }: Option): readonly string[] {
   return [long, short].filter((name) => name !== undefined);
-}
-
-function findOption({ options }: Parser, name: string): Option | undefined {
-  return options.find((option) => getOptionNames(option).includes(name));
 }
 
 /** Functions that load the possible values for an option or argument, keyed by its placeholder, such as `<fault>`. */

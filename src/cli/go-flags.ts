@@ -1,4 +1,4 @@
-// A parser for single-dash flags in the style of Go's flag package.
+// A parser for flags in the style of Go's flag package, which accepts one or two dashes before every name.
 //
 // `peerster node` and `peerster client` use this parser because they must accept the same command lines as the Go
 // programs of the EPFL course (CS-438). Flags that are not on the command line are read from environment variables.
@@ -27,8 +27,9 @@ export function readEnvVar(env: Io['env'], name: string): string | undefined {
 
 /** The definition of a Go-style flag. */
 export interface Flag {
+  /** The documented name, in kebab-case. */
   readonly name: string;
-  /** An alternative name for the flag. */
+  /** The spelling that the EPFL course's programs use, if it differs from the name. */
   readonly alias?: string;
   /**
    * Placeholder for the value in the help, for example `PORT`. A flag without a placeholder is boolean, and is written
@@ -36,7 +37,7 @@ export interface Flag {
    */
   readonly placeholder?: string;
   readonly defaultValue?: string;
-  /** Name of the environment variable. By default, it is derived from the flag name. */
+  /** Name of the environment variable. By default, it is derived from the alias or the name. */
   readonly variable?: string;
   readonly description: string;
 }
@@ -111,9 +112,17 @@ function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undef
   return value === undefined ? [] : [checkValue(flag, value, variable)];
 }
 
-/** Returns the name of the environment variable for a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. */
-export function envVarForFlag({ name, variable }: Pick<Flag, 'name' | 'variable'>): string {
-  return variable ?? toEnvVarName(`peerster ${name}`);
+/**
+ * Returns the name of the environment variable for a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. The alias
+ * takes precedence over the name, because Kubernetes sets `PEERSTER_UI_PORT` for a service named peerster-ui.
+ */
+export function envVarForFlag({ name, alias, variable }: Pick<Flag, 'name' | 'alias' | 'variable'>): string {
+  return variable ?? toEnvVarName(`peerster ${alias ?? name}`);
+}
+
+/** Returns the documented spelling of a flag name, which has two dashes unless the name is a single letter. */
+function withDashes(name: string): string {
+  return name.length === 1 ? `-${name}` : `--${name}`;
 }
 
 /** Parses the flag at `argv[i]`, records its value and returns the number of arguments consumed. */
@@ -125,16 +134,17 @@ function readFlag(
   values: Map<string, readonly string[]>,
 ): number {
   const match = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(argv[i] as string);
-  if (match === null) throw new UsageError(`unexpected argument "${argv[i]}": flags must have the form -name=value`);
+  if (match === null) throw new UsageError(`unexpected argument "${argv[i]}": flags must have the form --name=value`);
   const [, name, attached] = match as unknown as [string, string, string | undefined];
   const flag = flags.find((candidate) => candidate.name === name || candidate.alias === name);
   if (flag === undefined && (name === 'h' || name === 'help')) throw new HelpRequestedError();
-  if (Object.hasOwn(removed, name)) throw new UsageError(`cannot use -${name}: ${removed[name]}`);
-  if (flag === undefined) throw new UsageError(describeUnknownFlag(flags, name));
+  if (Object.hasOwn(removed, name)) throw new UsageError(`cannot use --${name}: ${removed[name]}`);
+  if (flag === undefined) throw new UsageError(describeUnknownFlag(flags, name, argv[i] as string));
+  const label = withDashes(flag.name);
   const value = attached ?? (isBooleanFlag(flag) ? 'true' : argv[i + 1]);
-  if (value === undefined) throw new UsageError(`-${name} requires a value: use -${name}=${flag.placeholder}`);
-  if (PATH_PLACEHOLDERS.has(flag.placeholder ?? '')) checkPathValue(`-${name}`, value);
-  values.set(flag.name, [...(values.get(flag.name) ?? []), checkValue(flag, value, `-${name}`)]);
+  if (value === undefined) throw new UsageError(`${label} requires a value: use ${label}=${flag.placeholder}`);
+  if (PATH_PLACEHOLDERS.has(flag.placeholder ?? '')) checkPathValue(label, value);
+  values.set(flag.name, [...(values.get(flag.name) ?? []), checkValue(flag, value, label)]);
   return attached === undefined && !isBooleanFlag(flag) ? 2 : 1;
 }
 
@@ -151,10 +161,13 @@ export function parseBoolean(text: string): boolean | undefined {
   return FALSE_VALUES.has(text) ? false : undefined;
 }
 
-function describeUnknownFlag(flags: readonly Flag[], name: string): string {
-  const names = flags.map((flag) => flag.name);
-  const suggestion = suggestSpelling(name, names);
-  return `unknown flag -${name}; ${suggestion === undefined ? 'use -help for a list of flags' : `did you mean -${suggestion}?`}`;
+function describeUnknownFlag(flags: readonly Flag[], name: string, argument: string): string {
+  const spellings = flags.flatMap((flag) => [flag.name, flag.alias ?? []].flat());
+  const closest = suggestSpelling(name, spellings);
+  const flag =
+    closest === undefined ? undefined : flags.find((each) => each.name === closest || each.alias === closest);
+  const advice = flag === undefined ? 'use --help for a list of flags' : `did you mean ${withDashes(flag.name)}?`;
+  return `unknown flag ${argument.split('=')[0]}; ${advice}`;
 }
 
 /**
@@ -165,9 +178,9 @@ export function formatFlags(flags: readonly Flag[], showsVariables: boolean): st
 }
 
 function formatFlag(flag: Flag, showsVariables: boolean): string {
-  const spellings = [flag.name, flag.alias ?? []]
+  const spellings = [withDashes(flag.name), flag.alias === undefined ? [] : `-${flag.alias}`]
     .flat()
-    .map((name) => `-${name}${isBooleanFlag(flag) ? '' : `=${flag.placeholder}`}`);
+    .map((name) => `${name}${isBooleanFlag(flag) ? '' : `=${flag.placeholder}`}`);
   const fallback = flag.defaultValue === undefined ? '' : ` (default: ${flag.defaultValue})`;
   return `  ${spellings.join(', ')}${showsVariables ? `  [${envVarForFlag(flag)}]` : ''}\n${wrapDescription(`${flag.description}${fallback}`)}`;
 }
@@ -187,8 +200,9 @@ function wrapDescription(description: string): string {
 }
 
 function formatFlagGroups(groups: FlagGroups, showsVariables: boolean): string {
-  const syntax = `Flags can be written as -name=value, -name value or --name=value. Boolean flags
-can be written as -name, -name=true or -name=false.
+  const syntax = `Flags can be written as --name=value or --name value, and boolean flags as
+--name, --name=true or --name=false. Every flag also works with one dash, as in
+the EPFL course. If the course uses a different name, it is listed second.
 ${showsVariables ? 'The environment variable for each flag is shown in brackets.\n' : ''}`;
   const sections = Object.entries(groups).map(
     ([heading, flags]) => `${heading}:\n${formatFlags(flags, showsVariables)}`,
@@ -238,7 +252,7 @@ export function commandWithGoFlags(options: GoCommandOptions): Command {
   return Object.assign(command, { parser: () => toCompletionParser(flags) });
 }
 
-/** Describes the flags as a commander parser with single-dash options. The result is used only for shell completion. */
+/** Describes the flags as a commander parser. The result is used only for shell completion. */
 async function toCompletionParser(flags: readonly Flag[]): Promise<Parser> {
   const { Command: Parser, Option } = await import('commander');
   const parser = new Parser().helpOption(false);
@@ -247,7 +261,7 @@ async function toCompletionParser(flags: readonly Flag[]): Promise<Parser> {
       `--${name}${placeholder === undefined ? '' : ` <${placeholder.toLowerCase()}>`}`,
       description,
     );
-    parser.addOption(Object.assign(option, { long: `-${name}`, short: alias && `-${alias}` }));
+    parser.addOption(Object.assign(option, { long: withDashes(name), short: alias && `-${alias}` }));
   }
   return parser;
 }

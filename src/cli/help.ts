@@ -77,14 +77,15 @@ Usage: peerster COMMAND [ARGUMENTS]
 ${formatCommandGroups()}
 
 Examples:
-  peerster node -name=alice -UIPort=10000 -gossipAddr=127.0.0.1:5000
-  peerster node -name=bob -UIPort=10001 -gossipAddr=127.0.0.1:5001 \\
-    -peers=127.0.0.1:5000
+  peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
+  peerster node --name=bob --ui-port=10001 --gossip-addr=127.0.0.1:5001 \\
+    --peers=127.0.0.1:5000
   peerster send "hello"
   peerster watch --address 127.0.0.1:10001 --from-beginning
   peerster network up
 
-Run "peerster help COMMAND" for a command's options and examples.
+Run "peerster help COMMAND" for a command's options and examples. Every option
+accepts one or two dashes.
 
 Environment variables:
   PEERSTER_ADDRESS  address of the node or network server to connect to

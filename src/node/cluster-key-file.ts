@@ -1,4 +1,4 @@
-// The file of cluster keys (-cluster-key). See "Rotate the key" in docs/guides/run-a-cluster.md.
+// The file of cluster keys (--cluster-key). See "Rotate the key" in docs/guides/run-a-cluster.md.
 //
 // The file has one key per line: 32 bytes in base64. Empty lines and lines that start with `#` are ignored. The first
 // key encrypts, and all keys decrypt. Error messages and logs never quote the file, because any line may be a key.

@@ -40,12 +40,12 @@ export function resolveClusterOptions(
   const cluster = named ?? (hasSeeds || clusterKey !== undefined ? DEFAULT_CLUSTER : undefined);
   const membership = requested ?? (hasSeeds || (cluster !== undefined && !hasPeers));
   if (membership && cluster === undefined)
-    throw invalidSetting('-membership requires a cluster; add -cluster=NAME, -cluster-key=FILE or -join=HOST:PORT');
+    throw invalidSetting('--membership requires a cluster; add --cluster=NAME, --cluster-key=FILE or --join=HOST:PORT');
   if (!membership && hasSeeds)
-    throw invalidSetting('-join cannot be combined with -membership=false; use -peers for fixed neighbors');
+    throw invalidSetting('--join cannot be combined with --membership=false; use --peers for fixed neighbors');
   if (!membership && Object.keys(tags).length > 0)
     throw invalidSetting(
-      `-tag requires membership; add -join=HOST:PORT, or ${cluster === undefined ? '-cluster=NAME and ' : ''}-membership`,
+      `--tag requires membership; add --join=HOST:PORT, or ${cluster === undefined ? '--cluster=NAME and ' : ''}--membership`,
     );
   return { cluster, membership };
 }

@@ -48,23 +48,23 @@ test('the server rejects a call that is addressed to another node', async () => 
 });
 
 test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])(
-  'the server binds to the loopback address %s without -insecure',
+  'the server binds to the loopback address %s without --insecure',
   async (host) => {
     expect(await failure(host)).toBeUndefined();
   },
 );
 
 test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org', '::ffff:192.0.2.1'])(
-  'the server refuses to bind to %s without -insecure',
+  'the server refuses to bind to %s without --insecure',
   async (host) => {
     const error = (await failure(host)) as PeersterError;
     expect(error).toBeInstanceOf(PeersterError);
     expect(error.code).toBe('INVALID_ADDRESS');
-    expect(error.message).toContain('-insecure');
+    expect(error.message).toContain('--insecure');
   },
 );
 
-test('the server binds to the wildcard address with -insecure', async () => {
+test('the server binds to the wildcard address with --insecure', async () => {
   const { client } = await startTestServer(new FakeControl(), { host: '0.0.0.0', insecure: true });
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
@@ -78,7 +78,7 @@ test('serveNode fails with a clear error if the port is in use', async () => {
   other.close();
   expect(error.code).toBe('INVALID_ADDRESS');
   expect(error.message).toBe(
-    `cannot serve the UIPort on 127.0.0.1:${port}: the port is in use; choose a different port with -UIPort (0 selects a free port)`,
+    `cannot serve the UIPort on 127.0.0.1:${port}: the port is in use; choose a different port with --ui-port (0 selects a free port)`,
   );
 });
 

@@ -22,7 +22,7 @@ import { NODE_FLAGS, parseNodeArguments } from '../../src/cli/node/flags.js';
 import { run } from './fake-io.js';
 
 const FLAGS: readonly Flag[] = [
-  { name: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: 'a port' },
+  { name: 'ui-port', alias: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: 'a port' },
   { name: 'dest', alias: 'Dest', placeholder: 'NAME', description: 'a name' },
   { name: 'simple', description: 'a mode' },
   { name: 'log-level', placeholder: 'LEVEL', description: 'a level' },
@@ -32,10 +32,10 @@ const FLAGS: readonly Flag[] = [
 const parse = (argv: readonly string[], env: Record<string, string> = {}) => parseFlags(FLAGS, argv, env);
 
 describe('parseFlags', () => {
-  test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7']])(
+  test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7'], ['--ui-port=7'], ['-ui-port', '7']])(
     'parseFlags reads the flag value from %s %s',
     (...argv) => {
-      expect(parse(argv.filter((argument) => argument !== undefined)).get('UIPort')).toBe('7');
+      expect(parse(argv.filter((argument) => argument !== undefined)).get('ui-port')).toBe('7');
     },
   );
 
@@ -50,7 +50,7 @@ describe('parseFlags', () => {
 
   test('parseFlags returns the default for an unset flag, or no value if the flag has no default', () => {
     const values = parse([]);
-    expect([values.get('UIPort'), values.get('dest'), values.isEnabled('simple'), values.getAll('set')]).toEqual([
+    expect([values.get('ui-port'), values.get('dest'), values.isEnabled('simple'), values.getAll('set')]).toEqual([
       '10000',
       undefined,
       false,
@@ -79,8 +79,8 @@ describe('parseFlags', () => {
 
   test('parseFlags falls back to environment variables for flags that are not on the command line', () => {
     const env = { PEERSTER_UIPORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
-    expect(parse([], env).get('UIPort')).toBe('8');
-    expect(parse(['-UIPort=9'], env).get('UIPort')).toBe('9');
+    expect(parse([], env).get('ui-port')).toBe('8');
+    expect(parse(['-UIPort=9'], env).get('ui-port')).toBe('9');
     expect(parse([], env).get('log-level')).toBe('debug');
     expect(parse([], env).isEnabled('simple')).toBe(true);
     expect(parse(['-simple=false'], env).isEnabled('simple')).toBe(false);
@@ -89,10 +89,10 @@ describe('parseFlags', () => {
 
   test.each([
     [['-nonsense=1'], /unknown flag -nonsense/],
-    [['-uiport=1'], /did you mean -UIPort\?/],
+    [['-uiport=1'], /did you mean --ui-port\?/],
     [['-simple', 'true'], /unexpected argument "true"/],
-    [['-UIPort'], /-UIPort requires a value: use -UIPort=PORT/],
-    [['-simple=maybe'], /invalid -simple value "maybe": must be true or false/],
+    [['-UIPort'], /--ui-port requires a value: use --ui-port=PORT/],
+    [['-simple=maybe'], /invalid --simple value "maybe": must be true or false/],
     [['-'], /unexpected argument/],
     [['---x=1'], /unexpected argument/],
   ])('parseFlags rejects the arguments %j with a usage error', (argv, message) => {
@@ -111,7 +111,7 @@ describe('parseFlags', () => {
   test('formatFlags lists every flag with its environment variable and default value', () => {
     const help = formatFlags(FLAGS, true);
     for (const flag of FLAGS) expect(help).toContain(`[${envVarForFlag(flag)}]`);
-    expect(help).toContain('-dest=NAME, -Dest=NAME');
+    expect(help).toContain('--dest=NAME, -Dest=NAME');
     expect(help).toContain('a port (default: 10000)');
   });
 
@@ -151,6 +151,13 @@ describe('peerster node flags', () => {
     });
   });
 
+  test('the kebab-case names are equivalent to the names of the EPFL course', () => {
+    const documented = '--ui-port=1 --ui-addr=::1 --gui-port=2 --gossip-addr=127.0.0.1:3 --anti-entropy=4';
+    const course = '-UIPort=1 -UIAddr=::1 -GUIPort=2 -gossipAddr=127.0.0.1:3 -antiEntropy=4';
+    expect(read(...documented.split(' '))).toEqual(read(...course.split(' ')));
+    expect([...NODE_FLAGS, ...CLIENT_FLAGS].filter(({ name }) => !/^[a-z-]+$/.test(name))).toEqual([]);
+  });
+
   test('the -set flag overrides protocol settings, and the last value wins', () => {
     expect(read('-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
       antiEntropy: 250,
@@ -179,10 +186,10 @@ describe('peerster node flags', () => {
 
   test('peerster node rejects a setting for a non-default strategy unless -strategy is given', () => {
     const message =
-      'setting coin applies only to the mongering strategy, but nodes use tree by default; add -strategy=mongering';
+      'setting coin applies only to the mongering strategy, but nodes use tree by default; add --strategy=mongering';
     expect(() => readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
     expect(() => read('-set=treeGraftTimeout=20')).toThrow(
-      /^setting treeGraftTimeout applies only to the tree strategy, .*; add -strategy=tree$/,
+      /^setting treeGraftTimeout applies only to the tree strategy, .*; add --strategy=tree$/,
     );
     expect(read('-strategy=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
   });
@@ -195,9 +202,9 @@ describe('peerster node flags', () => {
     ['-name=two\nlines', 'line break'],
     ['-set=nonsense=1', 'nonsense'],
     ['-set=coin=2', 'invalid coin value "2": must be a fraction'],
-    ['-uiport=1', '-UIPort'],
-    ['-nam=x', '-name'],
-    ['-UIPort=', '-UIPort'],
+    ['-uiport=1', '--ui-port'],
+    ['-nam=x', '--name'],
+    ['-UIPort=', '--ui-port'],
     ['-log-level=loud', 'loud'],
   ])('peerster node exits with status 2 and explains why the flag %j is invalid', async (argument, named) => {
     const { status, io } = await run('node', argument);
@@ -216,17 +223,17 @@ describe('peerster node flags', () => {
   });
 
   test.each([
-    ['-UIPort=65536', /invalid -UIPort value "65536"/],
-    ['-GUIPort=x', /invalid -GUIPort value "x"/],
-    ['-rtimer=-1', /invalid -rtimer value "-1": must be between 0 and 3600 seconds/],
-    ['-antiEntropy=often', /invalid -antiEntropy value "often"/],
-    ['-seed=x', /invalid -seed value "x"/],
+    ['-UIPort=65536', /invalid --ui-port value "65536"/],
+    ['-GUIPort=x', /invalid --gui-port value "x"/],
+    ['-rtimer=-1', /invalid --rtimer value "-1": must be between 0 and 3600 seconds/],
+    ['-antiEntropy=often', /invalid --anti-entropy value "often"/],
+    ['-seed=x', /invalid --seed value "x"/],
     ['-strategy=treee', /unknown dissemination strategy "treee"; did you mean "tree"\?/],
     [
       '-strategy=flood',
       /unknown dissemination strategy "flood"; use mongering, tree, simple or the path of a custom strategy/,
     ],
-    ['-set=coin', /invalid -set value "coin": must be NAME=VALUE/],
+    ['-set=coin', /invalid --set value "coin": must be NAME=VALUE/],
     ['-set=coin=many', /invalid coin value "many": must be a fraction between 0 and 1, for example 0.2 or 20%/],
     ['-set=sendWindow=80%', /invalid sendWindow value "80%": must be an integer between 1 and 1024/],
     ['-set=hopLimit=2.5', /invalid hopLimit value "2.5": must be an integer between 1 and/],
@@ -241,10 +248,10 @@ describe('peerster node flags', () => {
     '-%s rejects a path that is empty or looks like another flag',
     (flag) => {
       expect(() => read(`-${flag}=`)).toThrow(
-        `-${flag} is empty; provide a value or omit it (check for an unset shell variable)`,
+        `--${flag} is empty; provide a value or omit it (check for an unset shell variable)`,
       );
       expect(() => read(`-${flag}`, '-insecure')).toThrow(
-        `invalid -${flag} value "-insecure": looks like an option; if it is a path, use ./-insecure`,
+        `invalid --${flag} value "-insecure": looks like an option; if it is a path, use ./-insecure`,
       );
     },
   );
@@ -259,13 +266,13 @@ describe('peerster node flags', () => {
   test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
     'peerster node rejects %s if no data directory is set',
     (argument) => {
-      expect(() => read(argument)).toThrow('requires a data directory; add -data=DIR');
+      expect(() => read(argument)).toThrow('requires a data directory; add --data=DIR');
       expect(() => read(argument, '-data=data')).not.toThrow();
     },
   );
 
   test('peerster node rejects -simple combined with a different -strategy', () => {
-    expect(() => read('-simple', '-strategy=tree')).toThrow('-simple cannot be combined with -strategy=tree');
+    expect(() => read('-simple', '-strategy=tree')).toThrow('--simple cannot be combined with --strategy=tree');
   });
 });
 

@@ -246,7 +246,7 @@ describe('peerster log', () => {
 
   test('log check reports an error for a directory that contains no log', async () => {
     expect((await run('check', join(data, 'log'))).status).toMatch(
-      /no log found in .*; specify the directory passed to "peerster node -data"/,
+      /no log found in .*; specify the directory passed to "peerster node --data"/,
     );
   });
 });

@@ -23,7 +23,7 @@ describe('peerster', () => {
 
   test.each([
     [['help'], /^Message commands:\n {2}send .*\n {2}messages .*\n {2}watch .*\n\n/m],
-    [['help', 'node'], /^Storage flags:\n {2}-data=DIR /m],
+    [['help', 'node'], /^Storage flags:\n {2}--data=DIR /m],
   ])('the output of %j groups its entries under headings', async (argv, group) => {
     expect((await run(...argv)).io.stdout).toMatch(group);
   });
@@ -84,7 +84,7 @@ describe('peerster', () => {
       const { io } = await run('help', name);
       for (const flag of flags)
         expect(io.stdout).toMatch(
-          new RegExp(`^  -${flag.name}.*${showsVariables ? `\\[${envVarForFlag(flag)}\\]` : '(?<!])'}$`, 'm'),
+          new RegExp(`^  --?${flag.name}.*${showsVariables ? `\\[${envVarForFlag(flag)}\\]` : '(?<!])'}$`, 'm'),
         );
     },
   );
@@ -187,7 +187,7 @@ describe('peerster', () => {
   test.each([
     [['send', 'secret', '--to', ''], '--to is empty'],
     [['peers', '--tls', ''], '--tls is empty'],
-    [['client', '-msg=x', '-token-file='], '-token-file is empty'],
+    [['client', '-msg=x', '-token-file='], '--token-file is empty'],
     [['network', 'serve', '--token-file', ''], '--token-file is empty'],
     [['network', 'render', 'compose', 'x.yaml', '--image', ''], '--image is empty'],
     [['network', 'sweep', 'x.yaml', '--output-dir', ''], '--output-dir is empty'],

@@ -85,13 +85,13 @@ describe('units', () => {
   });
 
   test.each(spellings(SIZES))('flags, settings and network files all parse %s as 8,192 bytes', (size) => {
-    expect(parseRetention('-', size, undefined).bytes).toBeCloseTo(8_192);
+    expect(parseRetention(size, undefined).bytes).toBeCloseTo(8_192);
     expect(parseSetting('maxBundleBytes', size)).toBe(8_192);
     expectFilesToAccept(size, '54 s');
   });
 
   test.each(spellings(DURATIONS))('flags, settings and network files all parse %s as 54 seconds', (time) => {
-    expect(parseRetention('-', undefined, time).age).toBeCloseTo(54_000);
+    expect(parseRetention(undefined, time).age).toBeCloseTo(54_000);
     expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumorInterval']).toBe(
       54_000,
     );
@@ -105,7 +105,7 @@ describe('units', () => {
   test.each(['1Kb', '1kib', '1 constructor', '1s', 'kB', '-1kB'])(
     'flags, network files and JSON schemas all reject the size %s',
     (size) => {
-      expect(() => parseRetention('-', size, undefined)).toThrow('(B, kB, MB, GB, TB, KiB, MiB, GiB, TiB)');
+      expect(() => parseRetention(size, undefined)).toThrow('(B, kB, MB, GB, TB, KiB, MiB, GiB, TiB)');
       expect(() => parseSetting('maxBundleBytes', size)).toThrow('must be a size');
       expect(problemsOf(networkFile(size, '1 s'))).toHaveLength(2);
       expect(matchesNetworkSchema(parse(networkFile(size, '1 s')))).toBe(false);
@@ -113,7 +113,7 @@ describe('units', () => {
   );
 
   test.each(['500', '0MB'])('-retention-size rejects %s instead of deleting the log', (size) => {
-    expect(() => parseRetention('-', size, undefined)).toThrow('must be a positive number with a unit');
+    expect(() => parseRetention(size, undefined)).toThrow('must be a positive number with a unit');
   });
 
   test.each([

@@ -20,14 +20,14 @@ interface NodeAddresses {
   readonly gossip: string;
 }
 
-/** Starts nodes with -allow-attach. An `@` in a flag is replaced with the node's name. */
+/** Starts nodes with --allow-attach. An `@` in a flag is replaced with the node's name. */
 function startNodes(names: readonly string[], ...flags: string[]): Promise<readonly NodeAddresses[]> {
   return Promise.all(
     names.map(async (name) => {
       const { info } = await programs.localNode(
-        `-name=${name}`,
-        '-allow-attach',
-        '-output=none',
+        `--name=${name}`,
+        '--allow-attach',
+        '--output=none',
         ...flags.map((flag) => flag.replace('@', name)),
       );
       return { name, api: info.uiAddress, gossip: info.gossipAddress };
@@ -76,7 +76,7 @@ assert: [inOrder, noneLost, delivered]
 
 test("network run --attach runs a scenario over TLS and restores every node's previous state", async () => {
   const tls = join(directory, 'certificates');
-  const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-tls=${tls}`);
+  const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `--tls=${tls}`);
   const run = await runCommand(
     'network',
     'run',
@@ -100,7 +100,7 @@ async function expectEmptyNode({ node }: Connection): Promise<void> {
 }
 
 test("a node that is attached to a test run detaches and restores its original messages when the run's lease expires", async () => {
-  const [addresses] = (await startNodes(['n1'], `-data=${join(directory, 'data')}`)) as [NodeAddresses];
+  const [addresses] = (await startNodes(['n1'], `--data=${join(directory, 'data')}`)) as [NodeAddresses];
   const own = connect(addresses.api);
   await own.node.sendMessage({ text: 'mine' });
   const { client, close } = connectToService(AttachmentServiceDefinition, addresses.api, {});
@@ -125,7 +125,7 @@ test("a node that is attached to a test run detaches and restores its original m
 });
 
 test("messages that nodes published before they were attached to a run are kept separate from the run's messages", async () => {
-  const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-data=${join(directory, 'of-@')}`);
+  const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `--data=${join(directory, 'of-@')}`);
   const [first, ...others] = nodes.map(({ api }) => connect(api)) as [Connection, ...Connection[]];
   for (const { gossip } of nodes.slice(1)) await first.node.addPeer({ address: gossip });
   await first.node.sendMessage({ text: 'mine' });
@@ -150,7 +150,7 @@ test('two concurrent runs that need the same nodes both succeed, one after the o
 
 test('an attached node restores its ephemeral metrics port and its added peers after each run', async () => {
   const [n2] = (await startNodes(['n2'])) as [NodeAddresses];
-  const { info } = await programs.localNode('-name=n1', '-allow-attach', '-output=none', '-metrics=0');
+  const { info } = await programs.localNode('--name=n1', '--allow-attach', '--output=none', '--metrics=0');
   const own = connect(info.uiAddress);
   await own.node.addPeer({ address: n2.gossip });
   for (let run = 0; run < 2; run++) {
@@ -167,9 +167,9 @@ test('network run --attach names each node that it cannot attach and suggests a 
   const [n1, n2, n3] = (await startNodes(['n1', 'n2', 'n3'])) as [NodeAddresses, NodeAddresses, NodeAddresses];
   const attachError = async (...nodes: readonly NodeAddresses[]) =>
     (await runLine(nodes.length, nodes)).errorLines.at(-1);
-  const { info } = await programs.localNode('-name=n2');
+  const { info } = await programs.localNode('--name=n2');
   expect(await attachError(n1, { name: 'n2', api: info.uiAddress, gossip: info.gossipAddress })).toMatch(
-    /n2 at .*; start it with -allow-attach/,
+    /n2 at .*; start it with --allow-attach/,
   );
   expect(await attachError(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is named n3, not n2; .*-name=n2/);
   expect(await attachError(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
@@ -182,7 +182,7 @@ test('network run --attach names each node that it cannot attach and suggests a 
 
   expect((await runCommand('send', 'hello', '--address', n2.api)).status).toBe(0);
   expect(await attachError(n1, n2)).toMatch(
-    /n2 has 1 message .*restart the node to discard them, or start it with -data/,
+    /n2 has 1 message .*restart the node to discard them, or start it with --data/,
   );
   const own = connect(n1.api);
   await own.node.shareFile(uploadRequests('notes.txt', Buffer.from('all that I know')));

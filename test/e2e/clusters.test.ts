@@ -21,18 +21,18 @@ describe('a node with a cluster name', () => {
     const plain = await startNode('plain', { onDiagnostic });
     const red = await startNode('red1', { cluster: 'red', peers: [plain], onDiagnostic });
     await plain.addPeer(red);
-    const { info } = await programs.localNode('-name=red2', '-cluster=red', `-peers=${red.gossipAddress}`);
+    const { info } = await programs.localNode('--name=red2', '--cluster=red', `--peers=${red.gossipAddress}`);
     await red.send('for red only');
     const status = async () => (await runCommand('status', '--address', info.uiAddress)).lines.join('\n');
     await expect.poll(status).toMatch(/^Cluster: +red$.*^Messages: +1\nReplication: +no stalls$/ms);
-    await expect.poll(() => warnings.join()).toContain('start this node with -cluster=red');
-    await expect.poll(() => warnings.join()).toContain('start the sender with -cluster=red');
+    await expect.poll(() => warnings.join()).toContain('start this node with --cluster=red');
+    await expect.poll(() => warnings.join()).toContain('start the sender with --cluster=red');
     expect(plain.messages()).toEqual([]);
   });
 
   test.for([
     ['red', 'blue', 'belongs to cluster "red", not "blue"'],
-    ['red', undefined, 'belongs to cluster "red"; start the node with -cluster=red'],
+    ['red', undefined, 'belongs to cluster "red"; start the node with --cluster=red'],
     [undefined, 'red', 'was created without a cluster name'],
   ] as const)('a data directory of cluster %s refuses cluster %s and stays usable', async ([first, second, error]) => {
     const directories = { data: newDirectory() };
@@ -44,10 +44,10 @@ describe('a node with a cluster name', () => {
   });
 
   test.for([
-    [['-cluster=a b'], 'invalid cluster name "a b"'],
-    [[`-cluster=${'a'.repeat(33)}`], 'must be 1 to 32'],
-    [['-cluster=red', '-simple'], 'simple mode is not supported in cluster "red"'],
-    [['-cluster=red', '-set=extensions=0'], 'extensions=false is not supported in cluster "red"'],
+    [['--cluster=a b'], 'invalid cluster name "a b"'],
+    [[`--cluster=${'a'.repeat(33)}`], 'must be 1 to 32'],
+    [['--cluster=red', '--simple'], 'simple mode is not supported in cluster "red"'],
+    [['--cluster=red', '--set=extensions=0'], 'extensions=false is not supported in cluster "red"'],
   ] as const)('peerster node %s is a usage error', async ([flags, error]) => {
     expect(await runCommand('node', ...flags)).toMatchObject({
       status: 2,

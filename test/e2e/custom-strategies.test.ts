@@ -69,7 +69,7 @@ export default (node) => ({
 
 test('a node with an invalid custom strategy exits without reporting that it is ready', async () => {
   writeNetwork('export default () => ({ onRumour() {} });\n');
-  const refused = programs.localNode(`-strategy=${join(directory, 'my-strategy.ts')}`);
+  const refused = programs.localNode(`--strategy=${join(directory, 'my-strategy.ts')}`);
   await expect(refused).rejects.toThrow(
     /^the command exited: peerster node: .*unknown strategy callback "onRumour"; did you mean "onRumor"\?$/m,
   );
@@ -78,16 +78,16 @@ test('a node with an invalid custom strategy exits without reporting that it is 
 test('a node with a custom strategy warns that rumor mongering settings have no effect, and shows how to set strategy parameters', async () => {
   writeNetwork('export default () => ({ onRumor() {} });\n');
   const node = await programs.localNode(
-    `-strategy=${join(directory, 'my-strategy.ts')}`,
-    '-set=fanOut=3,ackTimeout=500',
+    `--strategy=${join(directory, 'my-strategy.ts')}`,
+    '--set=fanOut=3,ackTimeout=500',
   );
   await expect.poll(() => node.stderr).toContain('setting fanOut applies only to the mongering strategy');
-  expect(node.stderr).toContain(`-strategy='${join(directory, 'my-strategy.ts')}?fanOut=3'`);
+  expect(node.stderr).toContain(`--strategy='${join(directory, 'my-strategy.ts')}?fanOut=3'`);
   expect(node.stderr).not.toContain('ackTimeout');
 });
 
 test('a node in simple broadcast mode warns that rumor mongering settings have no effect', async () => {
-  const simple = await programs.localNode('-simple', '-set=fanOut=3');
+  const simple = await programs.localNode('--simple', '--set=fanOut=3');
   await expect
     .poll(() => simple.stderr)
     .toContain('setting fanOut applies only to the mongering strategy, but nodes use simple');

@@ -23,7 +23,7 @@ function copyForClient(server: string): string {
 describe('TLS with copied client credentials', () => {
   test('the send, call, client and messages commands connect to a node over TLS', async () => {
     const server = join(directory, 'server');
-    const node = await programs.localNode('-name=alice', `-tls=${server}`);
+    const node = await programs.localNode('--name=alice', `--tls=${server}`);
     await node.until(({ stderr }) => stderr.includes('copy ca.pem, client.pem and client-key.pem'));
     expect(node.info).toMatchObject({ tls: server });
     expect(statSync(join(server, 'ca-key.pem')).mode & 0o777).toBe(0o600);
@@ -39,7 +39,7 @@ describe('TLS with copied client credentials', () => {
     const client = await runCommandWith(
       { PEERSTER_TLS: join(directory, 'copy') },
       'client',
-      `-UIPort=${port}`,
+      `--ui-port=${port}`,
       '-msg=by the client',
       '-strict',
     );
@@ -78,10 +78,10 @@ test('nodes of a token-protected network server cannot be called directly, only 
 
 describe('TLS error messages', () => {
   test('a node or server refuses to listen on all interfaces without TLS and prints the corrected command', async () => {
-    const node = await runCommand('node', '-UIAddr=0.0.0.0');
+    const node = await runCommand('node', '--ui-addr=0.0.0.0');
     expect([node.status, node.errorLines.join('\n')]).toEqual([
       2,
-      expect.stringContaining('peerster node -UIAddr=0.0.0.0 -tls=certificates'),
+      expect.stringContaining('peerster node --ui-addr=0.0.0.0 --tls=certificates'),
     ]);
     const networks = await runCommand('network', 'serve', '--host=0.0.0.0');
     expect([networks.status, networks.errorLines.join('\n')]).toEqual([
@@ -93,12 +93,12 @@ describe('TLS error messages', () => {
   test('commands explain a TLS mismatch, an untrusted server certificate and a missing CA file', async () => {
     const [plain, secure, other] = await Promise.all([
       programs.localNode(),
-      programs.localNode(`-tls=${join(directory, 'secure')}`),
-      programs.localNode(`-tls=${join(directory, 'other')}`),
+      programs.localNode(`--tls=${join(directory, 'secure')}`),
+      programs.localNode(`--tls=${join(directory, 'other')}`),
     ]);
     for (const [address, tls, error] of [
       [secure.info.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
-      [plain.info.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with -tls=DIR/],
+      [plain.info.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with --tls=DIR/],
       [other.info.uiAddress, join(directory, 'secure'), /the server's certificate is not signed by the CA in ca.pem/],
       [secure.info.uiAddress, directory, /ca.pem does not exist; copy ca.pem, client.pem and client-key.pem/],
     ] as const)
@@ -120,7 +120,7 @@ describe('TLS error messages', () => {
 
 test('a read-scoped client certificate can list peers but not send messages, and an admin token can send messages', async () => {
   const [server, tokens] = [join(directory, 'server'), join(directory, 'tokens')];
-  const node = await programs.localNode(`-tls=${server}`, `-token-file=${tokens}`);
+  const node = await programs.localNode(`--tls=${server}`, `--token-file=${tokens}`);
   const made = await runCommand(
     'tls',
     'client',

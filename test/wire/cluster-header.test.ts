@@ -64,10 +64,10 @@ describe('the cluster header', () => {
 
   test.for([
     ['another cluster', 'blue', RED, 'wrong-cluster', 'in cluster "red" but this node is in cluster "blue"'],
-    ['a name that differs in case', 'Red', RED, 'wrong-cluster', 'the same -cluster'],
-    ['a prefix of its name', 'red2', RED, 'wrong-cluster', 'the same -cluster'],
-    ['no header', 'red', RUMOR, 'wrong-cluster', 'start the sender with -cluster=red'],
-    ['a header outside a cluster', undefined, RED, 'wrong-cluster', 'start this node with -cluster=red'],
+    ['a name that differs in case', 'Red', RED, 'wrong-cluster', 'the same --cluster'],
+    ['a prefix of its name', 'red2', RED, 'wrong-cluster', 'the same --cluster'],
+    ['no header', 'red', RUMOR, 'wrong-cluster', 'start the sender with --cluster=red'],
+    ['a header outside a cluster', undefined, RED, 'wrong-cluster', 'start this node with --cluster=red'],
     ['an unknown format', 'red', RED.with(1, 9), 'unknown-kind', 'format 9'],
     ['a truncated header', 'red', RED.subarray(0, 5), 'malformed', undefined],
     ['an invalid name', 'red', RED.with(4, 10), 'malformed', undefined],

@@ -114,10 +114,10 @@ func TestStartNodeFailsTestWithProgramOutput(t *testing.T) {
 	failed := &fatalTest{failedTest: failedTest{TB: t}}
 	func() {
 		defer func() { _ = recover() }()
-		peerstertest.StartNode(failed, "alice", "-set=nonsense")
+		peerstertest.StartNode(failed, "alice", "--set=nonsense")
 	}()
 	failed.end()
-	if !strings.Contains(failed.message, "invalid -set value") {
+	if !strings.Contains(failed.message, "invalid --set value") {
 		t.Fatalf("got %q", failed.message)
 	}
 }

@@ -58,7 +58,12 @@ def test_stopped_process_leaks_no_file_descriptors() -> None:
 
 @pytest.mark.parametrize(
     ("flags", "bound"),
-    [([], "127.0.0.1:5001"), (["--gossipAddr", "0.0.0.0:0"], "0.0.0.0:5001"), (["-gossipAddr=[::]:7"], "[::]:7")],
+    [
+        ([], "127.0.0.1:5001"),
+        (["--gossipAddr", "0.0.0.0:0"], "0.0.0.0:5001"),
+        (["--gossip-addr=0.0.0.0:0"], "0.0.0.0:5001"),
+        (["-gossipAddr=[::]:7"], "[::]:7"),
+    ],
 )
 def test_restart_binds_the_original_host_instead_of_the_advertised_host(flags: list[str], bound: str) -> None:
     ready = {"name": "alice", "uiAddress": "127.0.0.1:10001", "gossipAddress": "10.0.0.7:5001"}

@@ -11,12 +11,12 @@ import { KEEP_ALIVE } from './timeouts.js';
 /** Credentials for a node or a network server. */
 export interface Credentials {
   /**
-   * Directory that contains `ca.pem`, `client.pem` and `client-key.pem`, copied from the server's `-tls` directory. An
+   * Directory that contains `ca.pem`, `client.pem` and `client-key.pem`, copied from the server's `--tls` directory. An
    * empty string disables TLS. Default: `$PEERSTER_TLS`.
    */
   readonly tls?: string | undefined;
   /**
-   * Bearer token from the server's `-token-file`. An empty string sends no token. Default: the first token in the file
+   * Bearer token from the server's `--token-file`. An empty string sends no token. Default: the first token in the file
    * named by `$PEERSTER_TOKEN_FILE`.
    */
   readonly token?: string | undefined;
@@ -36,7 +36,7 @@ export interface GrpcCredentials {
  */
 const SERVER_NAME = 'peerster';
 
-const COPY_ADVICE = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory";
+const COPY_ADVICE = "copy ca.pem, client.pem and client-key.pem from the server's --tls directory";
 
 /**
  * Loads the certificates and prepares the token. Does not read the environment.
@@ -64,12 +64,12 @@ export function withEnvironment({ tls, token }: Credentials, env = process.env):
 }
 
 /**
- * Returns the first token in a `-token-file`. Each line has an optional scope, a token and an optional `#` comment.
+ * Returns the first token in a `--token-file`. Each line has an optional scope, a token and an optional `#` comment.
  *
  * @throws {PeersterError} `INVALID_CREDENTIALS` if the file is unreadable or empty.
  */
 export function readToken(file: string): string {
-  const lines = readCredentialFile(file, "copy the server's -token-file").toString().split('\n');
+  const lines = readCredentialFile(file, "copy the server's --token-file").toString().split('\n');
   const [first] = lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '');
   if (first === undefined) throw invalidCredentials(`no token found in ${file}`);
   return first.split(/\s+/).at(-1) as string;

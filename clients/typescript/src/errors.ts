@@ -234,11 +234,11 @@ const TLS_FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [
   [/does not match certificate's altnames/, `the server's certificate does not include the required name "peerster"`],
   [
     /self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure/,
-    "the server's certificate is not signed by the CA in ca.pem; copy ca.pem, client.pem and client-key.pem from the server's -tls directory again",
+    "the server's certificate is not signed by the CA in ca.pem; copy ca.pem, client.pem and client-key.pem from the server's --tls directory again",
   ],
   [
     /wrong version number/,
-    'the server does not use TLS; start it with -tls=DIR, or connect without a certificate directory',
+    'the server does not use TLS; start it with --tls=DIR, or connect without a certificate directory',
   ],
 ];
 

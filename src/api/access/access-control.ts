@@ -36,8 +36,8 @@ interface IncomingCall {
 /** Interval between authorization checks of active calls, in milliseconds. */
 const RECHECK_INTERVAL_MS = 1_000;
 
-const MISSING_TOKEN_MESSAGE = "missing bearer token; send one of the tokens listed in the server's -token-file";
-const INVALID_TOKEN_MESSAGE = "invalid bearer token: not found in the server's -token-file";
+const MISSING_TOKEN_MESSAGE = "missing bearer token; send one of the tokens listed in the server's --token-file";
+const INVALID_TOKEN_MESSAGE = "invalid bearer token: not found in the server's --token-file";
 
 /** Authorizes calls by client certificate if the port uses TLS, and by bearer token if there is a token file. */
 export class AccessControl {
@@ -139,7 +139,7 @@ interface Caller {
   readonly expiresAt: number;
 }
 
-const CLIENT_FILES_HINT = "ca.pem, client.pem and client-key.pem from the server's -tls directory";
+const CLIENT_FILES_HINT = "ca.pem, client.pem and client-key.pem from the server's --tls directory";
 
 const PLAINTEXT_MESSAGE = `this port requires TLS, but the request was sent in plaintext; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
 const MISSING_CERTIFICATE_MESSAGE = `missing client certificate; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;

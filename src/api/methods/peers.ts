@@ -81,7 +81,7 @@ export const announceRoute: NodeHandler<'announceRoute'> = async ({ control }, _
     if (node.simple)
       throw new PeersterError(
         'INVALID_STATE',
-        'routing is not available in simple mode; start the node without -simple',
+        'routing is not available in simple mode; start the node without --simple',
       );
     if (!node.isSettled) node.checkAccepting(); // A drain has ended the wait.
     node.issueRoute();

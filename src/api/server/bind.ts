@@ -36,10 +36,10 @@ export interface PortLabels {
 export const UI_PORT_LABELS: PortLabels = {
   port: 'UIPort',
   command: 'peerster node',
-  hostFlag: '-UIAddr',
-  portFlag: '-UIPort',
-  tlsFlag: '-tls',
-  insecureFlag: '-insecure',
+  hostFlag: '--ui-addr',
+  portFlag: '--ui-port',
+  tlsFlag: '--tls',
+  insecureFlag: '--insecure',
 };
 
 /**

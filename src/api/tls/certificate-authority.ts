@@ -77,7 +77,7 @@ export async function renewServerCertificate(
 export function loadCertificateAuthority(directory: CertificateDirectory): CertificateAuthority {
   if (!directory.has('ca-key.pem'))
     throw invalidSetting(
-      `cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's -tls directory`,
+      `cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's --tls directory`,
     );
   const [certificate, key] = [directory.read('ca.pem'), directory.read('ca-key.pem')];
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)))

@@ -135,8 +135,8 @@ function formatSummary(status: NodeStatus): string {
 /** Returns the summary rows about encryption and membership, which exist only in a cluster. */
 function describeCluster({ cluster, encrypted, membership }: NodeInfo): (readonly [label: string, value: string])[] {
   if (cluster === '') return [];
-  const encryption = ['Encryption', encrypted ? 'enabled' : 'disabled (no -cluster-key)'] as const;
-  if (membership === undefined) return [encryption, ['Membership', 'disabled (no -join or -membership)']];
+  const encryption = ['Encryption', encrypted ? 'enabled' : 'disabled (no --cluster-key)'] as const;
+  if (membership === undefined) return [encryption, ['Membership', 'disabled (no --join or --membership)']];
   const { joined, aliveCount, failedCount, leftCount, neighborCount, tags } = membership;
   return [
     encryption,

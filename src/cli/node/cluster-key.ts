@@ -6,7 +6,7 @@ import type { Io } from '../io.js';
 const NOTES = `
 Copy the file to every node over a secure channel:
   peerster cluster-key create cluster.key
-  peerster node -join=seeds.example.org:5000 -cluster-key=cluster.key
+  peerster node --join=seeds.example.org:5000 --cluster-key=cluster.key
 
 A key file has one key per line. The first key encrypts, and all keys decrypt.
 Running nodes reload the file when it changes. To replace a key without
@@ -38,5 +38,5 @@ function create(path: string, io: Io): void {
     throw new Error(
       `${path} already exists; choose another path, or see docs/guides/run-a-cluster.md to rotate the key of a running cluster`,
     );
-  io.out(`wrote a new cluster key to ${path}; copy the file to every node and pass it to -cluster-key\n`);
+  io.out(`wrote a new cluster key to ${path}; copy the file to every node and pass it to --cluster-key\n`);
 }

@@ -90,7 +90,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
 /**
  * Runs a node and its servers until a stop signal or a Shutdown call.
  *
- * With -allow-attach, the node is replaced with a fresh instance for each run that attaches to it. The process, the
+ * With --allow-attach, the node is replaced with a fresh instance for each run that attaches to it. The process, the
  * ports and the API server stay the same across instances.
  */
 class NodeRunner {
@@ -191,7 +191,7 @@ class NodeRunner {
       this.onEnd(isClosing);
       node.close();
       outputs.lineWriter.flush();
-      // With -allow-attach, an attached run keeps a watch stream open, so closing the server here would block. In that
+      // With --allow-attach, an attached run keeps a watch stream open, so closing the server here would block. In that
       // mode, `run` closes the server later.
       if (shouldExit && attachable === undefined) await Promise.all([this.server?.close(), this.web?.close()]);
       await node.closed;
@@ -259,13 +259,13 @@ class NodeRunner {
     } catch (error) {
       this.outputs.logger.log(
         'warn',
-        `cannot serve the web UI on GUIPort ${guiPort}: ${describeBindError(error, '-GUIPort')}`,
+        `cannot serve the web UI on GUIPort ${guiPort}: ${describeBindError(error, '--gui-port')}`,
       );
       return undefined;
     }
   }
 
-  /** Announces that the node is ready, with the startup log line and the output for -v and -ready. */
+  /** Announces that the node is ready, with the startup log line and the output for -v and --ready. */
   private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
     const { format, output, verbose, ready, logsStartup, strategy, cluster } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
@@ -347,7 +347,7 @@ function toStartError({ code, message, metadata }: PeersterError): Error {
   return new Error(metadata.system === 'EADDRINUSE' ? `${message}; ${SECOND_NODE_HINT}` : message);
 }
 
-const SECOND_NODE_HINT = 'each node on a machine needs its own -gossipAddr and -UIPort (port 0 picks a free port)';
+const SECOND_NODE_HINT = 'each node on a machine needs its own --gossip-addr and --ui-port (port 0 picks a free port)';
 
 /** The output destinations of a node. */
 interface Outputs {
@@ -381,7 +381,7 @@ function formatRunning(node: string, output: NodeOutputFormat): string {
   return output === 'json' ? `${formatJsonLine({ node, level: 'info', message })}\n` : `${message}\n`;
 }
 
-/** Formats the line that -ready prints. It is JSON in every output format and always starts with `{"ready":true`. */
+/** Formats the line that --ready prints. It is JSON in every output format and always starts with `{"ready":true`. */
 function formatReady(name: string, details: object, output: NodeOutputFormat): string {
   const common = output === 'json' ? commonJsonLogFields({ node: name, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, name, ...details, pid: process.pid, ...common })}\n`;
@@ -394,7 +394,7 @@ function formatReady(name: string, details: object, output: NodeOutputFormat): s
 function warnAboutUnusedSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
   const { path } = parseStrategyReference(strategy);
   for (const unused of findUnusedSettings(settings, [path])) {
-    const advice = `; to pass a parameter to a custom strategy, append it to the path: -strategy='${path}?${unused.name}=${settings[unused.name]}'`;
+    const advice = `; to pass a parameter to a custom strategy, append it to the path: --strategy='${path}?${unused.name}=${settings[unused.name]}'`;
     logger.log('warn', describeUnusedSetting(unused) + (isStrategyName(strategy) ? '' : advice));
   }
 }

@@ -1,5 +1,5 @@
-// The flags of `peerster node` and their conversion to `NodeArguments`. The flags use Go syntax for compatibility with
-// the programs of the EPFL course (CS-438).
+// The flags of `peerster node` and their conversion to `NodeArguments`. The aliases are the spellings that the
+// programs of the EPFL course (CS-438) use.
 
 import { createHash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -39,7 +39,8 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
         'name of the node, used as the origin of its messages (default: node-PORT-HASH, or a random name if the gossip port is 0)',
     },
     {
-      name: 'gossipAddr',
+      name: 'gossip-addr',
+      alias: 'gossipAddr',
       placeholder: 'IP:PORT',
       defaultValue: '127.0.0.1:5000',
       description:
@@ -49,7 +50,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'advertise',
       placeholder: 'HOST:PORT',
       description:
-        'gossip address at which other machines reach this node, if different from -gossipAddr; needed behind NAT or a container bridge',
+        'gossip address at which other machines reach this node, if different from --gossip-addr; needed behind NAT or a container bridge',
     },
     {
       name: 'peers',
@@ -78,13 +79,14 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     },
     {
       name: 'membership',
-      description: 'keep a member list and detect failures (default: true with -join, and in a cluster without -peers)',
+      description:
+        'keep a member list and detect failures (default: true with --join, and in a cluster without --peers)',
     },
     {
       name: 'cluster',
       placeholder: 'NAME',
       description:
-        'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: "default" with -join or -cluster-key; otherwise no cluster, compatible with the EPFL course)',
+        'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: "default" with --join or --cluster-key; otherwise no cluster, compatible with the EPFL course)',
     },
   ],
   'Protocol flags': [
@@ -96,10 +98,11 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     },
     {
       name: 'simple',
-      description: 'broadcast every message to all peers, without rumor mongering; same as -strategy=simple',
+      description: 'broadcast every message to all peers, without rumor mongering; same as --strategy=simple',
     },
     {
-      name: 'antiEntropy',
+      name: 'anti-entropy',
+      alias: 'antiEntropy',
       placeholder: 'SECONDS',
       defaultValue: '1',
       description: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
@@ -118,19 +121,22 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
   ],
   'API and web UI flags': [
     {
-      name: 'UIPort',
+      name: 'ui-port',
+      alias: 'UIPort',
       placeholder: 'PORT',
       defaultValue: '10000',
       description: 'TCP port for the gRPC API; 0 picks a free port',
     },
     {
-      name: 'UIAddr',
+      name: 'ui-addr',
+      alias: 'UIAddr',
       placeholder: 'ADDRESS',
       defaultValue: '127.0.0.1',
       description: 'bind address for UIPort and GUIPort',
     },
     {
-      name: 'GUIPort',
+      name: 'gui-port',
+      alias: 'GUIPort',
       placeholder: 'PORT',
       description:
         'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
@@ -271,17 +277,17 @@ standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, â€
 and logs to standard error.
 
 Before it stops, the node hands over the messages that no remaining neighbor
-has, for at most 15 s (-set=drainTimeout=MS). A second signal ends the wait.
+has, for at most 15 s (--set=drainTimeout=MS). A second signal ends the wait.
 `;
 
 export const NODE_HELP_FOOTER = `Examples:
-  peerster node -name=alice -UIPort=10000 -gossipAddr=127.0.0.1:5000
-  peerster node -name bob -UIPort 10001 -gossipAddr 127.0.0.1:5001 \\
-    -peers 127.0.0.1:5000,127.0.0.1:5002
-  peerster node -UIPort=0 -gossipAddr=127.0.0.1:0 -ready \\
-    -set=coin=0.3,ackTimeout=500
-  peerster node -name=carol -gossipAddr=0.0.0.0:5000 -tag=role=worker \\
-    -join=seeds.example.org:5000 -cluster-key=cluster.key
+  peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
+  peerster node --name bob --ui-port 10001 --gossip-addr 127.0.0.1:5001 \\
+    --peers 127.0.0.1:5000,127.0.0.1:5002
+  peerster node --ui-port=0 --gossip-addr=127.0.0.1:0 --ready \\
+    --set=coin=0.3,ackTimeout=500
+  peerster node --name=carol --gossip-addr=0.0.0.0:5000 --tag=role=worker \\
+    --join=seeds.example.org:5000 --cluster-key=cluster.key
 
 Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
 start (for example, because a port or its name is in use), or stops with
@@ -292,13 +298,12 @@ flags.
 /**
  * Parses the retention flags. An undefined value means no limit.
  *
- * @param dashes The flag prefix of the calling command, for error messages.
  * @throws UsageError if a limit is invalid.
  */
-export function parseRetention(dashes: '-' | '--', size: string | undefined, age: string | undefined): Retention {
+export function parseRetention(size: string | undefined, age: string | undefined): Retention {
   return {
-    bytes: parseLimit(`${dashes}retention-size`, size, SIZE_UNITS, '500MB or 10GiB'),
-    age: parseLimit(`${dashes}retention-age`, age, DURATION_UNITS, '12h or 30d'),
+    bytes: parseLimit('--retention-size', size, SIZE_UNITS, '500MB or 10GiB'),
+    age: parseLimit('--retention-age', age, DURATION_UNITS, '12h or 30d'),
   };
 }
 
@@ -374,13 +379,13 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     membership,
     name: values.get('name'),
     cluster: cluster && withUsageErrors(() => validateClusterName(cluster)),
-    defaultName: defaultName(values.get('gossipAddr') as string),
-    gossipAddress: values.get('gossipAddr') as string,
+    defaultName: defaultName(values.get('gossip-addr') as string),
+    gossipAddress: values.get('gossip-addr') as string,
     advertise: values.get('advertise'),
     forgetPeers: values.isEnabled('forget-peers'),
     peers,
     settings: {
-      antiEntropy: parseSeconds('antiEntropy', values),
+      antiEntropy: parseSeconds('anti-entropy', values),
       routeRumorInterval: parseSeconds('rtimer', values),
       ...parseSettings(values.getAll('set')),
     },
@@ -391,9 +396,9 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
       data: toAbsolute(values.get('data')),
     },
     sync: parseChoice('sync', SYNC_MODES, values),
-    retention: parseRetention('-', values.get('retention-size'), values.get('retention-age')),
+    retention: parseRetention(values.get('retention-size'), values.get('retention-age')),
     ui: parseUi(values),
-    guiPort: parseOptionalNumber('GUIPort', values, 65_535),
+    guiPort: parseOptionalNumber('gui-port', values, 65_535),
     origins: withUsageErrors(() =>
       parseOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
@@ -410,7 +415,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
           ? 'json'
           : 'pretty'
         : parseChoice('log-format', LOG_FORMATS, values),
-    metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '-metrics')),
+    metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '--metrics')),
     allowsAttach: values.isEnabled('allow-attach'),
   };
   withUsageErrors(() => validateClusterMember(cluster, parsed.settings, parsed.strategy === 'simple'));
@@ -424,7 +429,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
 function checkStorageFlags(values: FlagValues): void {
   const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isOnCommandLine(name));
   if (flag !== undefined && values.get('data') === undefined)
-    throw new UsageError(`-${flag} requires a data directory; add -data=DIR`);
+    throw new UsageError(`--${flag} requires a data directory; add --data=DIR`);
 }
 
 /** Splits comma-separated lists of addresses and drops the empty items. */
@@ -434,9 +439,9 @@ function splitAddresses(lists: readonly string[]): string[] {
 
 function parseUi(values: FlagValues): NodeArguments['ui'] {
   return {
-    host: values.get('UIAddr') as string,
-    port: parseInteger('-UIPort', values.get('UIPort') as string, 0, 65_535),
-    maxConnections: parseInteger('-max-connections', values.get('max-connections') as string, 1, MAX_CONNECTION_LIMIT),
+    host: values.get('ui-addr') as string,
+    port: parseInteger('--ui-port', values.get('ui-port') as string, 0, 65_535),
+    maxConnections: parseInteger('--max-connections', values.get('max-connections') as string, 1, MAX_CONNECTION_LIMIT),
     insecure: values.isEnabled('insecure'),
     tls: toAbsolute(values.get('tls')),
     tokenFile: toAbsolute(values.get('token-file')),
@@ -460,13 +465,13 @@ function defaultName(gossipAddress: string): string {
 /**
  * Returns the name of a built-in strategy, or the absolute path of a custom strategy module.
  *
- * @throws UsageError if the strategy is invalid or conflicts with -simple, or if -strategy is omitted and a setting
+ * @throws UsageError if the strategy is invalid or conflicts with --simple, or if --strategy is omitted and a setting
  *   requires another strategy.
  */
 function parseStrategy(values: FlagValues, fallback: string): string {
   const [strategy, isExplicit] = [values.get('strategy') ?? fallback, values.isOnCommandLine('strategy')];
   if (values.isEnabled('simple') && isExplicit && strategy !== 'simple')
-    throw new UsageError(`-simple cannot be combined with -strategy=${strategy}`);
+    throw new UsageError(`--simple cannot be combined with --strategy=${strategy}`);
   if (values.isEnabled('simple')) return 'simple';
   const checked = withUsageErrors(() => checkStrategyName(strategy));
   if (!isStrategyName(checked)) return mapStrategyPath(checked, resolve);
@@ -475,7 +480,7 @@ function parseStrategy(values: FlagValues, fallback: string): string {
       validateStrategySettings(
         parseSettings(values.getAll('set')),
         checked,
-        (needed) => `by default; add -strategy=${needed}`,
+        (needed) => `by default; add --strategy=${needed}`,
       ),
     );
   return checked;
@@ -487,7 +492,7 @@ function toAbsolute(path: string | undefined): string | undefined {
 
 function parseOptionalNumber(name: string, values: FlagValues, max: number): number | undefined {
   const text = values.get(name);
-  return text === undefined || text === '' ? undefined : parseInteger(`-${name}`, text, 0, max);
+  return text === undefined || text === '' ? undefined : parseInteger(`--${name}`, text, 0, max);
 }
 
 function parseSeconds(name: string, values: FlagValues): number {
@@ -495,7 +500,7 @@ function parseSeconds(name: string, values: FlagValues): number {
   const ms = parseQuantity(text, DURATION_UNITS, 's');
   if (ms === undefined || ms > 3_600_000)
     throw new UsageError(
-      `invalid -${name} value "${text}": must be between 0 and 3600 seconds, for example 10 or 500ms`,
+      `invalid --${name} value "${text}": must be between 0 and 3600 seconds, for example 10 or 500ms`,
     );
   return roundToMilliseconds(ms);
 }
@@ -508,8 +513,8 @@ function parseSettings(lists: readonly string[]): Partial<Settings> {
 function parseSettingPair(pair: string): [string, SettingValue] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
-    throw new UsageError(`invalid -set value "${pair}": must be NAME=VALUE, for example -set=coin=80%`);
-  if (name === 'signatures') throw new UsageError(`cannot use -set=${pair}: ${SIGNATURES_REMOVED}`);
+    throw new UsageError(`invalid --set value "${pair}": must be NAME=VALUE, for example --set=coin=80%`);
+  if (name === 'signatures') throw new UsageError(`cannot use --set=${pair}: ${SIGNATURES_REMOVED}`);
   const setting = SETTING_NAMES.find((each) => each === name);
   // An unknown name is passed through, and the node rejects it at startup.
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))];
@@ -519,6 +524,6 @@ function parseChoice<T extends string>(name: string, choices: readonly T[], valu
   const text = values.get(name) as string;
   const choice = choices.find((each) => each === text);
   if (choice === undefined)
-    throw new UsageError(`invalid -${name} value "${text}": must be one of ${choices.join(', ')}`);
+    throw new UsageError(`invalid --${name} value "${text}": must be one of ${choices.join(', ')}`);
   return choice;
 }

@@ -108,7 +108,7 @@ const RESTORE: Subcommand = {
 export const logCommand = commanderCommand((io) =>
   new Parser('peerster log')
     .description(
-      "Checks, exports, compacts, backs up and restores the log in a node's data directory (peerster node -data).",
+      "Checks, exports, compacts, backs up and restores the log in a node's data directory (peerster node --data).",
     )
     .addCommand(subcommandParser(CHECK, io))
     .addCommand(subcommandParser(EXPORT, io))
@@ -197,7 +197,7 @@ async function compact(
   { retentionSize, retentionAge, skipDamaged }: CompactFlags,
   io: Io,
 ): Promise<void> {
-  const retention = parseRetention('--', retentionSize, retentionAge);
+  const retention = parseRetention(retentionSize, retentionAge);
   findLog(directory);
   await withDirectoryLock(directory, async () => {
     const before = getLogSize(directory);
@@ -316,5 +316,5 @@ function findLog(dataDirectory: string): LogDisk {
     const advice = isRestored ? 'restore the backup again' : 'start the node to finish the replacement, then try again';
     throw new Error(`the log in ${dataDirectory} was only partially replaced because a process was killed; ${advice}`);
   }
-  throw new Error(`no log found in ${dataDirectory}; specify the directory passed to "peerster node -data"`);
+  throw new Error(`no log found in ${dataDirectory}; specify the directory passed to "peerster node --data"`);
 }

@@ -18,7 +18,7 @@ import { printList } from '../output/format-values.js';
 
 const EXAMPLES = `
 Examples:
-  peerster node -UIAddr=0.0.0.0 -tls=certificates
+  peerster node --ui-addr=0.0.0.0 --tls=certificates
   peerster tls client certificates --name alice --scope read
   peerster send --address HOST:10000 --tls alice "hello"
   peerster tls show certificates
@@ -26,7 +26,7 @@ Examples:
 
 See docs/guides/secure-api.md for more about remote access.`;
 
-const DIRECTORY = ['<dir>', "the server's certificate directory, as passed to -tls"] as const;
+const DIRECTORY = ['<dir>', "the server's certificate directory, as passed to --tls"] as const;
 
 /** The `peerster tls` command and its subcommands. */
 export const tlsCommand = commanderCommand((io) =>
@@ -139,7 +139,7 @@ async function renewCertificate(path: string, { host = [], days }: RenewFlags, i
 
 function openCertificateDirectory(path: string): CertificateDirectory {
   if (!existsSync(path))
-    throw new Error(`directory ${path} does not exist; run "peerster node -tls=${path}" to create it`);
+    throw new Error(`directory ${path} does not exist; run "peerster node --tls=${path}" to create it`);
   return new CertificateDirectory(path);
 }
 

@@ -18,11 +18,11 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 export const STALL_CAUSES = {
   'not-received':
     "the peer's Statuses arrive but the message does not; check for a path that drops large datagrams or all traffic to the peer, and whether a course node still stores the message",
-  'history-unavailable': 'the peer has discarded the message, and this node may not skip it; add the peer with -peers',
+  'history-unavailable': 'the peer has discarded the message, and this node may not skip it; add the peer with --peers',
   'peer-unreachable': 'the peer has stopped responding, and no other peer has supplied the message',
   'origins-full': "this node's table of origins is full; check for a peer that forges node names",
   storage: "this node's disk is full or is not keeping up",
-  rejected: 'this node drops the message; see the drop counters, or use -log-level=debug',
+  rejected: 'this node drops the message; see the drop counters, or use --log-level=debug',
 } as const;
 export type StallCause = keyof typeof STALL_CAUSES;
 

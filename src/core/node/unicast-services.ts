@@ -75,7 +75,7 @@ export class UnicastServices {
     if (this.isSimple)
       throw new PeersterError(
         'INVALID_STATE',
-        'search is not available in simple mode; start the node without -simple',
+        'search is not available in simple mode; start the node without --simple',
       );
     return this.ownSearches;
   }

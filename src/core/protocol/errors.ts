@@ -93,4 +93,4 @@ export function isOverBudgetError(error: unknown): boolean {
 
 /** The error message for every flag, option and setting of message signatures, which no longer exist. */
 export const SIGNATURES_REMOVED =
-  'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with -cluster-key';
+  'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with --cluster-key';

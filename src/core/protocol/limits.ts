@@ -239,8 +239,8 @@ export const LIMITS = {
   /** Maximum number of changes that are queued for a slow WatchMembers client. A new snapshot then replaces them. */
   queuedMemberChanges: 1_024,
   /**
-   * Default maximum number of API connections with a call in progress, which `-max-connections` overrides. Many systems
-   * limit a process to 1,024 file descriptors.
+   * Default maximum number of API connections with a call in progress, which `--max-connections` overrides. Many
+   * systems limit a process to 1,024 file descriptors.
    */
   apiConnections: 256,
   /**

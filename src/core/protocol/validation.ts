@@ -214,7 +214,7 @@ export function validateAttribute(name: AttributeName, value: string): void {
 export function clusterRequiredError(): PeersterError {
   return new PeersterError(
     'INVALID_STATE',
-    'topics and binary payloads require a cluster, because course nodes cannot relay them; start every node with -cluster=NAME, or set "cluster" in the options of the network or library',
+    'topics and binary payloads require a cluster, because course nodes cannot relay them; start every node with --cluster=NAME, or set "cluster" in the options of the network or library',
   );
 }
 

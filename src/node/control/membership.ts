@@ -10,7 +10,7 @@ import type { NodeControl } from './node-control.js';
 export function requireMembership({ membership, cluster }: Node): Membership {
   if (membership !== undefined) return membership;
   const flags =
-    cluster === undefined ? '-join=SEED, or with -cluster=NAME and -membership' : '-membership or -join=SEED';
+    cluster === undefined ? '--join=SEED, or with --cluster=NAME and --membership' : '--membership or --join=SEED';
   throw new PeersterError(
     'INVALID_STATE',
     `this node runs without membership; start it with ${flags} (in a test network, set "join" or "membership")`,

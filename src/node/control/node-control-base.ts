@@ -125,7 +125,7 @@ export abstract class NodeControlBase {
     const listed = `${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')}${seeds.length > MAX_LISTED_SEEDS ? ', …' : ''}`;
     throw new PeersterError(
       'TIMED_OUT',
-      `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same -cluster and -cluster-key`,
+      `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same --cluster and --cluster-key`,
     );
   }
 
@@ -271,12 +271,12 @@ export function joinRefusedError(
   if (reason === 'name-in-use')
     return new PeersterError(
       'NAME_IN_USE',
-      `the name "${escapeName(name)}" is already in use by a running member of the cluster (reported by ${other}); give this node a unique -name, or stop the other node first`,
+      `the name "${escapeName(name)}" is already in use by a running member of the cluster (reported by ${other}); give this node a unique --name, or stop the other node first`,
       { address },
     );
   return new PeersterError(
     'INVALID_STATE',
-    `cannot join through ${other} because that node runs without membership; restart that node with -membership, or choose another seed`,
+    `cannot join through ${other} because that node runs without membership; restart that node with --membership, or choose another seed`,
     { address },
   );
 }

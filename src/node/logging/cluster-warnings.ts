@@ -16,9 +16,9 @@ const MAX_WARNED_SENDERS = 8;
 
 const KEY_MISMATCHES: Readonly<Partial<Record<DropReason, string>>> = {
   'wrong-key':
-    'the sender has a different cluster key, or the datagrams were altered; give both nodes the same -cluster-key',
-  unencrypted: 'this node encrypts its traffic but the sender has no cluster key; start the sender with -cluster-key',
-  'no-key': 'the sender encrypts its traffic but this node has no cluster key; start this node with -cluster-key',
+    'the sender has a different cluster key, or the datagrams were altered; give both nodes the same --cluster-key',
+  unencrypted: 'this node encrypts its traffic but the sender has no cluster key; start the sender with --cluster-key',
+  'no-key': 'the sender encrypts its traffic but this node has no cluster key; start this node with --cluster-key',
 };
 
 /** Returns a listener for `dropped` events that logs cluster mismatches without flooding the log. */
@@ -44,13 +44,13 @@ export function createClusterWarner(
 function describeMismatch(own: string | undefined, header: ClusterHeader | undefined): string {
   const otherwise = "or remove this node's address from the sender's peers";
   if (header === undefined)
-    return `this node is in cluster "${own}" but the sender is in no cluster; start the sender with -cluster=${own} (nodes of the EPFL course cannot join a cluster), ${otherwise}`;
+    return `this node is in cluster "${own}" but the sender is in no cluster; start the sender with --cluster=${own} (nodes of the EPFL course cannot join a cluster), ${otherwise}`;
   if (own === undefined)
-    return `the sender is in cluster "${header.cluster}" but this node is in no cluster; start this node with -cluster=${header.cluster}, ${otherwise}`;
+    return `the sender is in cluster "${header.cluster}" but this node is in no cluster; start this node with --cluster=${header.cluster}, ${otherwise}`;
   if (hasOtherVersion(header, own)) return `the sender ${describeOtherVersion(header)}`;
   if (own === header.cluster)
     return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
-  return `the sender is in cluster "${header.cluster}" but this node is in cluster "${own}"; give both nodes the same -cluster, ${otherwise}`;
+  return `the sender is in cluster "${header.cluster}" but this node is in cluster "${own}"; give both nodes the same --cluster, ${otherwise}`;
 }
 
 /** Describes a peer's unsupported protocol version. The caller supplies the subject of the sentence. */

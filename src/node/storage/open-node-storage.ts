@@ -90,8 +90,8 @@ function checkOrStoreCluster(store: LogStore, { cluster, directory }: NodeStorag
   store.close(() => {});
   const problem =
     stored === undefined
-      ? `was created without a cluster name and cannot be used in cluster "${cluster}"; start the node without -cluster`
-      : `belongs to cluster "${stored}"${cluster === undefined ? '' : `, not "${cluster}"`}; start the node with -cluster=${stored}`;
+      ? `was created without a cluster name and cannot be used in cluster "${cluster}"; start the node without --cluster`
+      : `belongs to cluster "${stored}"${cluster === undefined ? '' : `, not "${cluster}"`}; start the node with --cluster=${stored}`;
   throw new PeersterError('INVALID_SETTING', `data directory ${directory} ${problem}, or use a different directory`);
 }
 

@@ -3,11 +3,11 @@
 // The published address has two sources, and the later change wins:
 //
 // - The machine. The choice at startup is repeated when the interfaces or the seeds change, and a host name in
-//   -advertise is resolved again.
+//   --advertise is resolved again.
 // - The neighbors. They report the source address that they observe if the published address does not work
 //   (core/membership/address-probes.ts).
 //
-// Invariant: the neighbors replace an address from -advertise only if it is a loopback address.
+// Invariant: the neighbors replace an address from --advertise only if it is a loopback address.
 
 import type { AddressReports } from '../../core/membership/address-probes.js';
 import type { Membership } from '../../core/membership/membership.js';
@@ -26,7 +26,7 @@ import {
 import type { AddressEnvironment } from './seed-prober.js';
 
 const CHECK_INTERVAL_MS = 1_000;
-/** Interval between lookups of a host name in -advertise, in milliseconds. */
+/** Interval between lookups of a host name in --advertise, in milliseconds. */
 const LOOKUP_INTERVAL_MS = 15_000;
 /** Time for which a problem must last unchanged before it is logged, in milliseconds. It exceeds the dial backoff. */
 const WARNING_DELAY_MS = 15_000;
@@ -38,10 +38,10 @@ const MAX_NAMED_MEMBERS = 3;
 const PROBLEMS = ['unreachable', 'shared', 'neighbors'] as const;
 type Problem = (typeof PROBLEMS)[number];
 
-const ADVICE = 'set -advertise to the address at which other machines reach this node';
+const ADVICE = 'set --advertise to the address at which other machines reach this node';
 
 interface AddressMonitorOptions extends AddressEnvironment {
-  /** The value of -advertise, if any. */
+  /** The value of --advertise, if any. */
   readonly configured: Address | undefined;
   /** The configured peers at startup. */
   readonly peers: readonly UdpPeer[];
@@ -79,7 +79,7 @@ export function chooseObservedAddress(reports: AddressReports, published: Addres
 }
 
 class AddressMonitor {
-  /** The latest choice that was based on the machine and on -advertise. */
+  /** The latest choice that was based on the machine and on --advertise. */
   private local: Address;
   /** A summary of the inputs of that choice. */
   private circumstances: string | undefined;
@@ -179,7 +179,7 @@ class AddressMonitor {
 
   private checkNeighborCount(): void {
     const wanted = this.membership.overlay.listWantedNeighbors().map(({ name, address }) => `${name} at ${address}`);
-    const message = `this node has fewer neighbors than minNeighbors because it cannot connect to ${formatMembers(wanted)}; check the -advertise of those members, and that firewalls allow UDP between all members`;
+    const message = `this node has fewer neighbors than minNeighbors because it cannot connect to ${formatMembers(wanted)}; check the --advertise of those members, and that firewalls allow UDP between all members`;
     this.warnIfLasting('neighbors', wanted.length > 0 ? message : undefined);
   }
 

@@ -224,7 +224,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   )
     report(
       'warn',
-      `cannot list the network interfaces, so the node advertises ${formatAddress(advertised)}; set -advertise to the address at which other machines reach this node`,
+      `cannot list the network interfaces, so the node advertises ${formatAddress(advertised)}; set --advertise to the address at which other machines reach this node`,
     );
   // Other members would reject this address, so they could never connect to the node.
   if (options.hasMembership) parseAddress(formatAddress(advertised), 'peer');
@@ -281,7 +281,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     if (options.keyFile === undefined && !isLoopback(canonicalHost(socket.address.host)))
       report(
         'warn',
-        `gossip on ${formatAddress(socket.address)} is not encrypted: anyone who can reach this address can read all messages and files and send forged packets; create a key with "peerster cluster-key create" and start every node with -cluster-key`,
+        `gossip on ${formatAddress(socket.address)} is not encrypted: anyone who can reach this address can read all messages and files and send forged packets; create a key with "peerster cluster-key create" and start every node with --cluster-key`,
       );
     pinned = () => node.pinnedPeers();
     return node;

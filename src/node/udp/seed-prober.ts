@@ -149,7 +149,7 @@ class SeedProber {
     this.warned.add(seed);
     report(
       'warn',
-      `seed ${seed} may be a load balancer: member ${escapeName(name)} answered there, but publishes ${escapeName(address)}; this node keeps probing the seed to find separate groups of members; set -join to the members' own addresses, for example with a headless Service`,
+      `seed ${seed} may be a load balancer: member ${escapeName(name)} answered there, but publishes ${escapeName(address)}; this node keeps probing the seed to find separate groups of members; set --join to the members' own addresses, for example with a headless Service`,
       { seed },
     );
   }

@@ -146,7 +146,7 @@ export class UdpSocket {
     const { address } = this;
     if (!isLoopback(address.host) || isLoopback(host)) return undefined;
     const open = formatAddress({ host: address.family === 6 ? '::' : '0.0.0.0', port: address.port });
-    return `${address.host} is a loopback address; to reach peers on other machines, start the node with -gossipAddr=${open}`;
+    return `${address.host} is a loopback address; to reach peers on other machines, start the node with --gossip-addr=${open}`;
   }
 
   private checkReceiveBuffer(): void {

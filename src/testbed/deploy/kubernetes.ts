@@ -301,7 +301,7 @@ function renderContainer({ group, image, access, hasDisk, keySecret }: NodeSet):
     imagePullPolicy: 'IfNotPresent',
     args: [
       'node',
-      `-name=${escapeVariables(group.prefix)}${isNumbered ? '$(NUMBER)' : ''}`,
+      `--name=${escapeVariables(group.prefix)}${isNumbered ? '$(NUMBER)' : ''}`,
       ...group.flags.map(escapeVariables),
     ],
     env: [

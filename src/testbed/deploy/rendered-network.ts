@@ -59,7 +59,7 @@ export function renderNodes(scenario: Scenario): RenderedNode[] {
 }
 
 /**
- * Returns the `-join` flag with the seeds of a self-organizing cluster, or no flags for another network.
+ * Returns the `--join` flag with the seeds of a self-organizing cluster, or no flags for another network.
  *
  * @param nodes The host name of every node.
  * @param otherSeeds Host names to add to the scenario's seeds.
@@ -73,19 +73,19 @@ export function joinFlags(
     ...nodes.filter(({ name }) => membership?.seeds.includes(name)).map(({ host }) => host),
     ...otherSeeds,
   ];
-  return hosts.length === 0 ? [] : [`-join=${hosts.map((host) => `${host}:${NODE_IMAGE.gossipPort}`).join(',')}`];
+  return hosts.length === 0 ? [] : [`--join=${hosts.map((host) => `${host}:${NODE_IMAGE.gossipPort}`).join(',')}`];
 }
 
 function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scenario): readonly string[] {
   const memberFlags = [
-    `-cluster=${scenario.cluster}`,
-    `-cluster-key=${CLUSTER_KEY_PATH}`,
-    ...Object.entries({ ...scenario.membership?.tags, ...tags }).map(([key, value]) => `-tag=${key}=${value}`),
+    `--cluster=${scenario.cluster}`,
+    `--cluster-key=${CLUSTER_KEY_PATH}`,
+    ...Object.entries({ ...scenario.membership?.tags, ...tags }).map(([key, value]) => `--tag=${key}=${value}`),
   ];
   return [
-    ...(isSelfOrganizing(scenario) ? memberFlags : ['-allow-attach']),
-    `-strategy=${strategy ?? strategyOf(scenario)}`,
-    `-set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
+    ...(isSelfOrganizing(scenario) ? memberFlags : ['--allow-attach']),
+    `--strategy=${strategy ?? strategyOf(scenario)}`,
+    `--set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
   ];
 }
 
@@ -377,7 +377,7 @@ export function renderCompose(scenario: Scenario, options: PublishedOptions): Re
     node.host,
     {
       '<<': shared,
-      command: ['node', `-name=${node.name}`, ...node.flags].map(escapeVariables),
+      command: ['node', `--name=${node.name}`, ...node.flags].map(escapeVariables),
       ports: [`${localAddress(options.firstPort, at)}:${NODE_IMAGE.apiPort}`],
     },
   ]);

@@ -39,8 +39,8 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
 }
 
 /**
- * Formats settings as the value of the `-set` flag. The result includes the settings that differ from the defaults, and
- * the settings that have dedicated flags.
+ * Formats settings as the value of the `--set` flag. The result includes the settings that differ from the defaults,
+ * and the settings that have dedicated flags.
  */
 export function formatChangedSettings(requested: Settings): string {
   const defaults = settings({});

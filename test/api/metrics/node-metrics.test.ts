@@ -22,7 +22,7 @@ import { startUdpNode } from '../embedded-node/test-nodes.js';
 import { FakeControl } from '../fake-control.js';
 import { callError, startTestServer, stepReader } from '../test-server.js';
 
-const FREE_PORT = parseMetricsAddress('0', '-metrics');
+const FREE_PORT = parseMetricsAddress('0', '--metrics');
 
 interface ObservedNode<Control> {
   readonly node: Control;
@@ -209,9 +209,9 @@ describe('health probes', () => {
 
 describe('metrics address', () => {
   test('the metrics server binds to the loopback address if only a port is given', () => {
-    expect(parseMetricsAddress('9100', '-metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '-metrics' });
-    expect(parseMetricsAddress('0.0.0.0:9100', '-metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
-    expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow(
+    expect(parseMetricsAddress('9100', '--metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '--metrics' });
+    expect(parseMetricsAddress('0.0.0.0:9100', '--metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
+    expect(() => parseMetricsAddress(':9100', '--metrics')).toThrow(
       'use 127.0.0.1:9100, or 0.0.0.0:9100 for all interfaces',
     );
   });
@@ -219,9 +219,9 @@ describe('metrics address', () => {
   test('serveNodeMetrics fails with a clear error if the port is in use', async () => {
     const { node, server } = await start('ann');
     const { port } = new URL(server.url);
-    expect(await captureAsyncError(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({
+    expect(await captureAsyncError(serveNodeMetrics(node, parseMetricsAddress(port, '--metrics')))).toMatchObject({
       code: 'INVALID_ADDRESS',
-      message: `cannot serve metrics on 127.0.0.1:${port}: the port is in use; choose a different port with -metrics (0 selects a free port)`,
+      message: `cannot serve metrics on 127.0.0.1:${port}: the port is in use; choose a different port with --metrics (0 selects a free port)`,
     });
   });
 });

@@ -18,11 +18,11 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-test('a node starts without the interface list and recommends -advertise', async () => {
+test('a node starts without the interface list and recommends --advertise', async () => {
   const lines: string[] = [];
   const node = await openUdpNode({ gossipAddress: '0.0.0.0:0', onDiagnostic: (_, line) => lines.push(line) });
   onTestFinished(() => node.close());
-  expect(lines.join()).toContain('set -advertise');
+  expect(lines.join()).toContain('set --advertise');
   const port = node.info.gossipAddress.split(':')[1];
   expect((await node.resolve(`192.0.2.1:${port}`)).isSelf).toBe(false);
 });

@@ -84,13 +84,13 @@ describe('UdpSocket', () => {
     expect(socket.sendErrorCount).toBe(1);
   });
 
-  test('UdpSocket suggests the -gossipAddr flag when a socket bound to loopback sends to a remote host', async () => {
+  test('UdpSocket suggests the --gossip-addr flag when a socket bound to loopback sends to a remote host', async () => {
     let onReport: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (onReport = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => onReport(text));
     socket.send(new Uint8Array(1), new UdpPeer('192.0.2.77', 5000, '192.0.2.77', false));
     expect(await message).toBe(
-      `cannot send to 192.0.2.77:5000: 127.0.0.1 is a loopback address; to reach peers on other machines, start the node with -gossipAddr=0.0.0.0:${socket.address.port} (failed sends so far: 1)`,
+      `cannot send to 192.0.2.77:5000: 127.0.0.1 is a loopback address; to reach peers on other machines, start the node with --gossip-addr=0.0.0.0:${socket.address.port} (failed sends so far: 1)`,
     );
   });
 

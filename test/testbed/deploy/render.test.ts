@@ -73,7 +73,7 @@ test('renderCompose creates one service for each node', () => {
   expect(Object.keys(services)).toEqual(['ann', 'bob', 'bob-2']);
   expect(services['bob-2']).toMatchObject({
     image: 'peerster',
-    command: ['node', '-name=Bob', '-allow-attach', '-strategy=tree', expect.stringMatching(/^-set=/)],
+    command: ['node', '--name=Bob', '--allow-attach', '--strategy=tree', expect.stringMatching(/^--set=/)],
     environment: { PEERSTER_DATA: '' },
     ports: ['127.0.0.1:20003:10000'],
     volumes: ['tls:/data/tls'],
@@ -92,7 +92,7 @@ test('renderPodman creates one Pod per node, prefixed with the network name, and
     'Pod lab-bob-2',
   ]);
   expect(pods[2].spec.containers[0]).toMatchObject({
-    args: expect.arrayContaining(['node', '-allow-attach']),
+    args: expect.arrayContaining(['node', '--allow-attach']),
     ports: [{ containerPort: 10_000, hostIP: '127.0.0.1', hostPort: 20_003 }],
   });
   expect(pods[2].spec.containers[0].env).toContainEqual({ name: 'PEERSTER_NAME', value: 'Bob' });
@@ -188,8 +188,8 @@ function variablesOf(set: Manifest): Record<string, string> {
 
 function flagOf(set: Manifest, name: string): string | undefined {
   return containerOf(set)
-    .args.find((arg) => arg.startsWith(`-${name}=`))
-    ?.slice(name.length + 2);
+    .args.find((arg) => arg.startsWith(`--${name}=`))
+    ?.slice(name.length + 3);
 }
 
 test('renderKubernetes passes all settings to the nodes, including settings that only other strategies use', () => {
@@ -205,7 +205,7 @@ test('renderKubernetes puts identical nodes in one StatefulSet whose pod ordinal
   expect([set.spec.replicas, set.spec.ordinals?.start]).toEqual([30, 1]);
   const node = containerOf(set);
   expect(node.image).toBe('registry.example.org/peerster:1');
-  expect(node.args.slice(0, 2)).toEqual(['node', '-name=n$(NUMBER)']);
+  expect(node.args.slice(0, 2)).toEqual(['node', '--name=n$(NUMBER)']);
   expect(node.env[0]).toEqual({
     name: 'NUMBER',
     valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } },

@@ -15,7 +15,7 @@ from peerster.errors import PeersterError
 
 Directory = str | os.PathLike[str]
 
-_COPY_HINT = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory"
+_COPY_HINT = "copy ca.pem, client.pem and client-key.pem from the server's --tls directory"
 
 
 @dataclass(frozen=True)
@@ -67,7 +67,7 @@ def credentials_for_program(ready: Mapping[str, str]) -> Credentials:
 
 def read_token(file: str) -> str:
     """Returns the first token in a token file. Each line has the form ``[scope] token [# comment]``."""
-    text = _read(Path(file), "copy the server's -token-file").decode(errors="replace")
+    text = _read(Path(file), "copy the server's --token-file").decode(errors="replace")
     for line in text.splitlines():
         if words := line.partition("#")[0].split():
             return words[-1]

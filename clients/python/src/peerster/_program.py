@@ -52,7 +52,7 @@ def find_program(path_option: str | None = None) -> list[str]:
 def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:
     """Returns a command that starts a node again with the name and ports from its ready message."""
     # Take the bind host from the flags, because the ready message contains only the advertised gossip address.
-    host, port = re.findall(r"(?:^|\0)--?gossipAddr[=\0]([^\0]*):(\d+)", "\0".join(command))[-1]
+    host, port = re.findall(r"(?:^|\0)--?(?:gossip-addr|gossipAddr)[=\0]([^\0]*):(\d+)", "\0".join(command))[-1]
     gossip_port = int(port) or ready["gossipAddress"].rpartition(":")[2]
     ui_port = ready["uiAddress"].rpartition(":")[2]
     pinned = [f"-name={ready['name']}", f"-UIPort={ui_port}", f"-gossipAddr={host}:{gossip_port}"]

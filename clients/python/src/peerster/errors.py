@@ -214,10 +214,10 @@ _TLS_FAILURES = (
     (
         "self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure",
         "the server's certificate was not signed by the authority in ca.pem: "
-        "copy ca.pem, client.pem and client-key.pem from the server's -tls directory again",
+        "copy ca.pem, client.pem and client-key.pem from the server's --tls directory again",
     ),
     ("not in peer certificate|[Hh]ostname", 'the server\'s certificate does not include the required name "peerster"'),
-    ("WRONG_VERSION_NUMBER", "the server does not use TLS: start it with -tls=DIR, or connect without the tls option"),
+    ("WRONG_VERSION_NUMBER", "the server does not use TLS: start it with --tls=DIR, or connect without the tls option"),
 )
 
 

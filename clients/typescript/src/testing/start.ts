@@ -115,8 +115,8 @@ function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string
   const portOf = (address = '') => address.slice(address.lastIndexOf(':') + 1);
   const pinned = argv.map((flag) =>
     flag
-      .replace(/(?<=^--?UIPort=)0$/, portOf(ready['uiAddress']))
-      .replace(/(?<=^--?gossipAddr=.*:)0$/, portOf(ready['gossipAddress'])),
+      .replace(/(?<=^--?(?:ui-port|UIPort)=)0$/, portOf(ready['uiAddress']))
+      .replace(/(?<=^--?(?:gossip-addr|gossipAddr)=.*:)0$/, portOf(ready['gossipAddress'])),
   );
   return [...pinned, `-name=${ready['name']}`];
 }

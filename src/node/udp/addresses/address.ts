@@ -30,7 +30,7 @@ export function parseAddress(text: string, use: AddressUse): Address {
   return { host: canonical, port, family: canonical.includes(':') ? 6 : 4 };
 }
 
-/** Parses the comma-separated addresses of the `-peers` flag. Surrounding whitespace and empty items are ignored. */
+/** Parses the comma-separated addresses of the `--peers` flag. Surrounding whitespace and empty items are ignored. */
 export function parsePeerList(text: string): readonly Address[] {
   const items = text.split(',').map((item) => item.trim());
   return items.filter((item) => item !== '').map((item) => parseAddress(item, 'peer'));

@@ -40,7 +40,7 @@ async function findFamilyMismatch({ host }: Address, family: 0 | 4 | 6, bound: A
   const other = family === 4 ? 6 : 4;
   const { hosts = [] } = await lookUpHost({ host, family: other }, signal);
   if (hosts.length === 0) return undefined;
-  return `host ${host} has only IPv${other} addresses, but this node gossips over IPv${family} only (${formatAddress(bound)}); start the node with -gossipAddr=[::]:${bound.port} to use both`;
+  return `host ${host} has only IPv${other} addresses, but this node gossips over IPv${family} only (${formatAddress(bound)}); start the node with --gossip-addr=[::]:${bound.port} to use both`;
 }
 
 /**

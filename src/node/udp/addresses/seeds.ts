@@ -1,4 +1,4 @@
-// Resolves a node's seeds (-join) and keeps them in line with DNS.
+// Resolves a node's seeds (--join) and keeps them in line with DNS.
 //
 // A host name stands for all of its addresses. A node whose own address is among them is a seed itself, so all nodes of
 // a cluster can have the same list.
@@ -41,7 +41,7 @@ interface SeedEntry {
   lookupCount: number;
 }
 
-/** The addresses and host names that were passed to -join. */
+/** The addresses and host names that were passed to --join. */
 export class SeedList {
   private readonly entries: readonly SeedEntry[];
 

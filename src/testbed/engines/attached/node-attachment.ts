@@ -96,7 +96,7 @@ export class NodeAttachment {
     const { name, version } = attached.node as Node;
     if (name !== entry.name)
       throw invalidSetting(
-        `the node at ${entry.api} is named ${name}, not ${entry.name}; correct the node list or start the node with -name=${entry.name}`,
+        `the node at ${entry.api} is named ${name}, not ${entry.name}; correct the node list or start the node with --name=${entry.name}`,
       );
     if (version !== VERSION && !IS_FROM_SOURCE)
       throw new PeersterError(

@@ -13,7 +13,7 @@ import { type NodeInit, type NodeInstance, startOnGossipPort } from '../sockets/
 import { SocketEngine } from '../sockets/socket-engine.js';
 import { RemoteInstance } from './remote-instance.js';
 
-/** Matches the line that `peerster node -ready` prints when it has started. */
+/** Matches the line that `peerster node --ready` prints when it has started. */
 const READY_PATTERN = /^\{"ready":true,.*\}$/;
 
 /**
@@ -116,35 +116,35 @@ export function buildNodeFlags(
 ): readonly string[] {
   const { name, cluster, clusterKey, peers, seed, strategy, data, settings: requested } = init;
   return [
-    `-name=${name}`,
-    '-UIPort=0',
-    `-gossipAddr=${gossipAddress}`,
-    `-peers=${peers.join(',')}`,
-    `-seed=${seed}`,
-    `-set=${formatChangedSettings(requested)}`,
-    '-ready',
-    '-output=text', // Print the same lines as on the other engines, even with membership.
-    `-strategy=${strategy.name}`,
-    ...(cluster === undefined ? [] : [`-cluster=${cluster}`, ...buildMembershipFlags(init)]),
-    ...(clusterKey === undefined ? [] : [`-cluster-key=${clusterKey}`]),
-    ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
-    ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),
+    `--name=${name}`,
+    '--ui-port=0',
+    `--gossip-addr=${gossipAddress}`,
+    `--peers=${peers.join(',')}`,
+    `--seed=${seed}`,
+    `--set=${formatChangedSettings(requested)}`,
+    '--ready',
+    '--output=text', // Print the same lines as on the other engines, even with membership.
+    `--strategy=${strategy.name}`,
+    ...(cluster === undefined ? [] : [`--cluster=${cluster}`, ...buildMembershipFlags(init)]),
+    ...(clusterKey === undefined ? [] : [`--cluster-key=${clusterKey}`]),
+    ...(tokenFile === undefined ? [] : [`--token-file=${tokenFile}`]),
+    ...(data === undefined ? [] : [`--data=${data}`, '--forget-peers']),
   ];
 }
 
 /** Returns the flags for membership. In a self-organizing cluster, nodes know each other by their proxy addresses. */
 function buildMembershipFlags({ name, membership, addressOf }: NodeInit): readonly string[] {
-  if (membership === undefined) return ['-membership=false'];
-  const tags = Object.entries(membership.tags).map(([key, value]) => `-tag=${key}=${value}`);
+  if (membership === undefined) return ['--membership=false'];
+  const tags = Object.entries(membership.tags).map(([key, value]) => `--tag=${key}=${value}`);
   const seeds = [...membership.seeds, ...(membership.isSeed ? [name] : [])];
-  if (seeds.length === 0) return ['-membership', ...tags];
-  return [`-join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `-advertise=${addressOf(name)}`, ...tags];
+  if (seeds.length === 0) return ['--membership', ...tags];
+  return [`--join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `--advertise=${addressOf(name)}`, ...tags];
 }
 
 /** Maximum time for a node to leave its cluster and exit after its drain, in milliseconds. */
 const LEAVE_TIMEOUT_MS = 3_000;
 
-/** The JSON object that `peerster node -ready` prints when it has started. */
+/** The JSON object that `peerster node --ready` prints when it has started. */
 interface ReadyMessage {
   readonly gossipAddress: string;
   /** Address of the gossip socket. Present if the node advertises another address. */

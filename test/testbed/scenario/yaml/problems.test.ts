@@ -146,7 +146,7 @@ describe('network file validation', () => {
     [
       'the removed signatures setting',
       'nodes: [ann, bob]\ntopology: line\nsettings: {signatures: 1}',
-      '3: message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to -cluster-key',
+      '3: message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to --cluster-key',
     ],
     [
       'an unknown node in a fault',

@@ -1,4 +1,4 @@
-// The node's side of an attachment, enabled by `peerster node -allow-attach`.
+// The node's side of an attachment, enabled by `peerster node --allow-attach`.
 //
 // `AttachableNode` lives as long as the process and decides how the inner `UdpNode` is configured. The inner node is
 // replaced when a run attaches, when the run requests a restart that loses state, and when the run detaches or its
@@ -366,7 +366,7 @@ export class AttachableNode {
     ]);
     if (messages === 0 && files === 0) return;
     const contents = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
-    const advice = 'restart the node to discard them, or start it with -data to keep them';
+    const advice = 'restart the node to discard them, or start it with --data to keep them';
     throw nodeError(
       'INVALID_STATE',
       info.name,
@@ -387,7 +387,7 @@ export class AttachableNode {
     throw nodeError(
       'INVALID_SETTING',
       name,
-      `has not loaded the dissemination strategy ${wanted}; start it with -strategy=./${wanted}`,
+      `has not loaded the dissemination strategy ${wanted}; start it with --strategy=./${wanted}`,
     );
   }
 }

@@ -1,4 +1,4 @@
-// AttachmentService, through which a testbed run attaches to a running node. `peerster node -allow-attach` serves this
+// AttachmentService, through which a testbed run attaches to a running node. `peerster node --allow-attach` serves this
 // service on the UIPort together with NodeService. The handlers validate and convert messages; attachable-node.ts has
 // the logic.
 

@@ -78,7 +78,7 @@ function isNull(node: Node): boolean {
 
 /** The error message for the removed `signatures` setting. */
 export const SIGNATURES_KEY_REMOVED =
-  'message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to -cluster-key';
+  'message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to --cluster-key';
 
 export function unknownKeyMessage(name: string, names: readonly string[], title: string): string {
   if (name === 'signatures') return SIGNATURES_KEY_REMOVED;
