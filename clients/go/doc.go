@@ -16,9 +16,15 @@
 //
 // # Finding the program
 //
-// The client uses $PEERSTER_PROGRAM if it is set. Otherwise it looks for dist/peerster.cjs in the clone from which it
-// was compiled, and then for peerster on the PATH. To build the program and add the client to your module, run
-// "/path/to/peerster/scripts/install.sh go" in the module's directory.
+// The client runs an installed peerster program whose version equals [Version]. If $PEERSTER_PROGRAM is set, the client
+// uses only that program. Otherwise it uses the first program with the right version in these locations:
+//
+//  1. dist/peerster.cjs in the clone from which the client was compiled
+//  2. the active Python virtual environment
+//  3. .venv or venv in the working directory or its parents, up to the root of the Go module
+//  4. the PATH
+//
+// If there is no such program, the error contains the commands that install it.
 //
 // # Time
 //

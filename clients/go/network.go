@@ -254,7 +254,8 @@ func (n *Network) restart(ctx context.Context, memory npb.NodeMemory, names []st
 }
 
 // Pause suspends the named nodes until [Network.Resume] is called. Packets for a paused node are queued or dropped, as
-// in a socket buffer. Pause fails with reason INVALID_STATE if a named node is down.
+// in a socket buffer. Pause fails with reason INVALID_STATE if a named node is down. Pausing a node that runs in
+// its own process requires POSIX signals, so it is not available if the server runs on Windows.
 func (n *Network) Pause(ctx context.Context, names ...string) error {
 	_, err := n.RPC.PauseNodes(ctx, &npb.PauseNodesRequest{Network: n.name, Nodes: Select(names...)})
 	return wrap(err)

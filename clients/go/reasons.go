@@ -59,7 +59,7 @@ const (
 	ReasonHandlerFailed = "HANDLER_FAILED"
 	// ReasonInvalidCredentials means that a certificate or token cannot be used.
 	ReasonInvalidCredentials = "INVALID_CREDENTIALS"
-	// ReasonNotStarted means that the Peerster program is missing or did not become ready.
+	// ReasonNotStarted means that the Peerster program is missing, has a different version, or did not become ready.
 	ReasonNotStarted = "NOT_STARTED"
 	// ReasonUntrustedServer means that the server's TLS certificate could not be verified.
 	ReasonUntrustedServer = "UNTRUSTED_SERVER"

@@ -26,13 +26,13 @@ var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
 // a seed. The default dissemination strategy is tree. Relative paths, including the default _SharedFiles and _Downloads
 // directories, are resolved against the working directory.
 //
-// StartNode fails with reason NOT_STARTED if the program is missing, exits, or is not ready within 20 seconds. The
-// error includes the program's output.
+// StartNode fails with reason NOT_STARTED if the program is missing, does not have version [Version], exits, or is not
+// ready within 20 seconds. The error includes the program's output.
 //
 //	alice, err := peerster.StartNode(ctx, "alice", "-data=alice-data")
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
 	args := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
-	process, ready, err := program.Start(ctx, nodeEnvironment, args...)
+	process, ready, err := program.Start(ctx, Version, nodeEnvironment, args...)
 	if err != nil {
 		return nil, notStarted(err)
 	}
@@ -88,7 +88,7 @@ func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags .
 	if request.Program != nil {
 		args = append(args, "--allow-programs")
 	}
-	process, ready, err := program.StartInTempDir(ctx, args...)
+	process, ready, err := program.StartInTempDir(ctx, Version, args...)
 	if err != nil {
 		return nil, notStarted(err)
 	}

@@ -24,6 +24,12 @@ const GRADER = 'examples/grader';
 const COUNTER = 'examples/counter/go';
 const NODE_LIBRARY = 'clients/go/gossipnode';
 const NODE = 'examples/node';
+const CROSS_TARGETS = [
+  ['windows', 'amd64'],
+  ['darwin', 'arm64'],
+];
+/** Matches the import path of a system call package, or the name of an excluded source file that is not a test. */
+const SYSTEM_SPECIFIC = /^syscall$|^log\/syslog$|^golang\.org\/x\/sys\/|(?<!_test)\.go$/;
 
 /**
  * Compiles the Go client, gRPC and the parts of the standard library that the tests use, and resolves to the outcomes.
@@ -48,9 +54,32 @@ export async function testGo({ isThorough }) {
       ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
       // The counter example starts a server for each seed, and -short limits it to two seeds.
       testGoModule(COUNTER, isThorough || process.env['PEERSTER_THOROUGH'] ? flags : [...flags, '-short']),
+      crossCompile(isThorough),
       ...(isThorough ? vetExampleNode() : []),
     ])
   ).flat();
+}
+
+/**
+ * Compiles the Go client and the node library for Windows and macOS, and resolves to the outcomes. Compiling gRPC for
+ * both systems takes minutes with an empty build cache. Unless `isThorough` is set, the check therefore compiles only the
+ * packages that can differ between systems: those that import a system call package or have system-specific files.
+ */
+export async function crossCompile(isThorough) {
+  const outcomes = [];
+  for (const [GOOS, GOARCH] of CROSS_TARGETS) {
+    for (const cwd of [MODULE, NODE_LIBRARY]) {
+      const options = { cwd, env: { GOOS, GOARCH, CGO_ENABLED: '0' } };
+      const format = '{{.ImportPath}} {{join .Imports " "}} {{join .IgnoredGoFiles " "}}';
+      const { status, stdout } = await run('go', ['list', '-f', format, './...'], options);
+      const listed = stdout.split('\n').map((line) => line.split(' '));
+      const specific = listed.filter(([, ...uses]) => uses.some((use) => SYSTEM_SPECIFIC.test(use)));
+      // If the listing failed, building everything reports the cause.
+      const packages = isThorough || status !== 0 ? ['./...'] : specific.map(([name]) => name);
+      outcomes.push(...(await runCheck(`go: build ${cwd} for ${GOOS}`, 'go', ['build', ...packages], options)));
+    }
+  }
+  return outcomes;
 }
 
 /** Runs the tests of a Go module. Each failed test is retried with the seed that its first attempt logged. */

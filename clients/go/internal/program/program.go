@@ -7,21 +7,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
+	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 )
 
 const (
-	// programVariable is the environment variable with the path of the peerster executable or dist/peerster.cjs.
-	programVariable = "PEERSTER_PROGRAM"
-	maxLines        = 200
+	maxLines = 200
 	// maxLineBytes is the length at which an output line is split.
 	maxLineBytes = 64 << 10
 	readyTimeout = 20 * time.Second
@@ -43,27 +38,27 @@ type Process struct {
 }
 
 // StartInTempDir is like Start, but runs the program in a temporary directory that is removed when the program exits.
-func StartInTempDir(ctx context.Context, args ...string) (*Process, map[string]any, error) {
+func StartInTempDir(ctx context.Context, version string, args ...string) (*Process, map[string]any, error) {
 	directory, err := os.MkdirTemp("", "peerster-")
 	if err != nil {
 		return nil, nil, err
 	}
-	return start(ctx, directory, nil, args)
+	return start(ctx, version, directory, nil, args)
 }
 
-// Start starts the program, waits for its JSON ready line, and returns the process and the parsed line. The defaults
-// are NAME=VALUE environment entries that the caller's environment overrides.
-func Start(ctx context.Context, defaults []string, args ...string) (*Process, map[string]any, error) {
-	return start(ctx, "", defaults, args)
+// Start starts the given version of the program, waits for its JSON ready line, and returns the process and the parsed
+// line. The defaults are NAME=VALUE environment entries that the caller's environment overrides.
+func Start(ctx context.Context, version string, defaults []string, args ...string) (*Process, map[string]any, error) {
+	return start(ctx, version, "", defaults, args)
 }
 
-func start(ctx context.Context, directory string, defaults, args []string) (*Process, map[string]any, error) {
-	program, err := find()
+func start(ctx context.Context, version, directory string, defaults, args []string) (*Process, map[string]any, error) {
+	program, err := find(ctx, version)
 	if err != nil {
 		_ = os.RemoveAll(directory)
 		return nil, nil, err
 	}
-	command := exec.Command(program[0], append(program[1:], args...)...)
+	command := exec.Command(program[0], slices.Concat(program[1:], args)...)
 	command.Dir = directory
 	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
 	p := &Process{command: command, directory: directory, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
@@ -92,7 +87,7 @@ func (p *Process) run() error {
 	p.command.Stdout, p.command.Stderr = writer, writer
 	p.command.WaitDelay = outputTimeout
 	// Use a separate process group so that Ctrl-C reaches only the parent, which can then stop the program cleanly.
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.command.SysProcAttr = newProcessGroup()
 	if err := p.command.Start(); err != nil {
 		return err
 	}
@@ -146,7 +141,7 @@ func (p *Process) Output() string {
 }
 
 // Stop closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its
-// messages. Stop sends SIGKILL after 5 seconds, and waits for the program to exit.
+// messages. Stop kills the program after 5 seconds, and waits for the program to exit.
 func (p *Process) Stop() {
 	_ = p.stdin.Close()
 	select {
@@ -156,62 +151,12 @@ func (p *Process) Stop() {
 	}
 }
 
-// Kill sends SIGKILL and waits for the program to exit.
+// Kill terminates the program and its child processes immediately, and waits for the program to exit.
 func (p *Process) Kill() {
-	p.signal(syscall.SIGKILL)
-	<-p.exited
-}
-
-// signal signals the program's process group. It does nothing after the program has exited, because the process ID may
-// have been reused.
-func (p *Process) signal(signal syscall.Signal) {
 	select {
-	case <-p.exited:
+	case <-p.exited: // The process ID may have been reused.
 	default:
-		_ = syscall.Kill(-p.command.Process.Pid, signal)
+		killProcessGroup(p.command.Process)
+		<-p.exited
 	}
-}
-
-// find returns the command that starts peerster. It tries $PEERSTER_PROGRAM, then the build in the clone from which
-// this package was compiled, then the PATH.
-func find() ([]string, error) {
-	if configured := os.Getenv(programVariable); configured != "" {
-		path, err := filepath.Abs(configured)
-		if err == nil && !exists(path) {
-			err = notFound(path + " does not exist: set " + programVariable + " to the path of the peerster program, or unset it and " + installHint)
-		}
-		return commandFor(path), err
-	}
-	// The source path is not absolute if the package was compiled with -trimpath.
-	if _, source, _, ok := runtime.Caller(0); ok && filepath.IsAbs(source) {
-		if path := filepath.Join(filepath.Dir(source), "../../../../dist/peerster.cjs"); exists(path) {
-			return commandFor(path), nil
-		}
-	}
-	if path, err := exec.LookPath("peerster"); err == nil {
-		return []string{path}, nil
-	}
-	return nil, notFound("cannot find the peerster program: " + installHint +
-		" (if you build with -trimpath or vendor this module, peerster must be on the PATH)")
-}
-
-const installHint = "run `/path/to/peerster/scripts/install.sh go` in your module"
-
-// notFound is the error for a missing program. It matches fs.ErrNotExist.
-type notFound string
-
-func (message notFound) Error() string { return string(message) }
-
-func (notFound) Is(target error) bool { return target == fs.ErrNotExist }
-
-func commandFor(path string) []string {
-	if strings.HasSuffix(path, ".cjs") {
-		return []string{"node", path}
-	}
-	return []string{path}
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

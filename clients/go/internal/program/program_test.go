@@ -1,3 +1,5 @@
+//go:build unix
+
 // Tests starting and stopping a child process and capturing its output.
 
 package program_test
@@ -18,11 +20,11 @@ import (
 func start(t *testing.T, script string) (*program.Process, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "peerster")
-	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+	if err := os.WriteFile(path, []byte("#!/bin/sh\n[ \"$1\" = --version ] && exec echo 1.2.3\n"+script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PEERSTER_PROGRAM", path)
-	process, _, err := program.Start(context.Background(), nil)
+	process, _, err := program.Start(context.Background(), "1.2.3", nil)
 	return process, err
 }
 
@@ -58,9 +60,9 @@ func TestKillDoesNotWaitForOrphanedChild(t *testing.T) {
 
 func TestStartReportsMissingProgram(t *testing.T) {
 	t.Setenv("PEERSTER_PROGRAM", "/nowhere/dist/peerster.cjs")
-	_, _, err := program.Start(context.Background(), nil)
-	if err == nil || !strings.HasPrefix(err.Error(), "/nowhere/dist/peerster.cjs does not exist: ") ||
-		!strings.Contains(err.Error(), "scripts/install.sh go") {
+	_, _, err := program.Start(context.Background(), "1.2.3", nil)
+	if err == nil || !strings.HasPrefix(err.Error(), "/nowhere/dist/peerster.cjs does not exist") ||
+		!strings.Contains(err.Error(), "/path/to/peerster-1.2.3.tgz") {
 		t.Fatalf("got %v", err)
 	}
 }
