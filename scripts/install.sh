@@ -5,13 +5,11 @@
 set -eu
 
 ROOT=$(CDPATH='' cd -- "$(dirname -- "$0")/.." && pwd)
-GO_MODULE=github.com/peerster/peerster/clients/go
-USAGE="Usage: $0 python|go|typescript
+USAGE="Usage: $0 python|typescript
 
 Build Peerster and install a client into the project in the current directory.
 
   python      install the client and pytest into the active virtual environment, or into .venv (created if missing)
-  go          add the client to the current Go module (created if missing)
   typescript  add the peerster package to package.json (created if missing)"
 
 fail() {
@@ -50,16 +48,6 @@ install_python() {
   echo "Installed the Python client. Run your tests with: $venv/bin/pytest"
 }
 
-install_go() {
-  require go 'Go 1.23 or later'
-  build_program
-  [ -f "$(go env GOMOD)" ] || go mod init harness
-  # The client is compiled from this clone, and finds the program relative to its own source files.
-  go mod edit -replace "$GO_MODULE=$ROOT/clients/go"
-  go get "$GO_MODULE@v0.0.0"
-  echo 'Installed the Go client. Run your tests with: go test'
-}
-
 install_typescript() {
   require npm 'Node.js 20.19 or later'
   if [ ! -f package.json ]; then
@@ -74,7 +62,7 @@ install_typescript() {
 }
 
 case "$*" in
-  python | go | typescript)
+  python | typescript)
     case "$(pwd -P)/" in
       "$(cd "$ROOT" && pwd -P)"/*) fail "run this command in your own project's directory, not in the clone" ;;
     esac
