@@ -1,7 +1,7 @@
 // Packages the Go modules for a release and tests that they can be fetched with `go get`.
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { runOrThrow } from '../../check/run.mjs';
 import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
@@ -52,33 +52,67 @@ async function makeRepository(path, version) {
 }
 
 /**
- * Creates an empty Go module, adds the modules packaged by `packGo` as dependencies, and runs the README example.
- * Resolves to the outcomes.
+ * Creates an empty Go module, adds the modules packaged by `packGo` as dependencies, and runs the README example. The
+ * example must fail at first, and pass after each of the installation methods that its error message describes. The
+ * wheel and the npm tarball must be in the parent of `directory`. Resolves to the outcomes.
  */
 export async function testGoRelease(directory, version, env) {
-  const cache = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
+  const temporary = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
   const [known, proxy] = (await runOrThrow('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
   const sources = {
     GOPROXY: `file://${directory},file://${known}/cache/download,${proxy}`,
     GONOSUMDB: `${REPOSITORY}/*`,
     // Use a temporary module cache. Otherwise, this test build would stay in the user's cache and shadow the published
     // release with the same version.
-    GOMODCACHE: cache,
-    GOFLAGS: '-modcacherw',
+    GOMODCACHE: join(temporary, 'modules'),
+    // Without -trimpath, the new module cache would make Go recompile gRPC on every run.
+    GOFLAGS: '-modcacherw -trimpath',
   };
+  const commands = `
+    unset npm_config_prefix # Set by npm scripts, and would override NPM_CONFIG_PREFIX.
+    go mod init ring
+    go get ${released(version).join(' ')}
+    if go test -count=1 -vet=off >failure.txt 2>&1; then echo 'the example passed without the program'; exit 1; fi
+    grep -q 'cannot find the peerster program' failure.txt || { cat failure.txt; exit 1; }
+    follow() {
+      grep -E "^ +($1) " failure.txt | sed "s|/path/to|$RELEASE_DIRECTORY|" >instructions.sh
+      sh -e instructions.sh
+      go test -count=1 -vet=off
+    }
+    follow npm
+    rm -r "$NPM_CONFIG_PREFIX"
+    follow 'python3|.venv/bin/pip'`;
   try {
-    return await testGoExample('go: the released modules install', `go get ${released(version).join(' ')}\ngo test`, {
-      ...env,
-      ...sources,
+    const prefix = join(temporary, 'npm');
+    const user = {
+      PATH: [join(prefix, 'bin'), ...pathWithoutProgram(temporary)].join(delimiter),
+      PEERSTER_PROGRAM: '',
+      VIRTUAL_ENV: '',
+      RELEASE_DIRECTORY: dirname(directory),
+      NPM_CONFIG_PREFIX: prefix,
+    };
+    return await runInEmptyDirectory('go: the README example passes after following its error message', commands, {
+      files: { 'ring_test.go': readExample(README, 'go') },
+      env: { ...env, ...sources, ...user },
     });
   } finally {
-    rmSync(cache, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
   }
 }
 
-function testGoExample(name, commands, env) {
-  const files = { 'ring_test.go': readExample(README, 'go') };
-  return runInEmptyDirectory(`${name} and the README example runs`, `go mod init ring\n${commands}`, { files, env });
+/**
+ * Returns the directories of the PATH. A directory that contains `peerster` is replaced by a new directory in
+ * `temporary` with links to the other programs.
+ */
+function pathWithoutProgram(temporary) {
+  return (process.env['PATH'] ?? '').split(delimiter).map((directory) => {
+    if (!existsSync(join(directory, 'peerster'))) return directory;
+    const links = mkdtempSync(join(temporary, 'bin-'));
+    for (const name of readdirSync(directory)) {
+      if (name !== 'peerster') symlinkSync(resolve(directory, name), join(links, name));
+    }
+    return links;
+  });
 }
 
 function released(version) {
