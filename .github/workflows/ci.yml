@@ -30,3 +30,66 @@ jobs:
           node-version: ${{ matrix.node }}
       - name: Run all checks and tests
         run: .ci/run
+
+  wheel:
+    name: Build the wheel
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+          cache: npm
+      - run: python3 -m pip wheel --no-deps --wheel-dir release ./clients/python
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wheel
+          path: release/*.whl
+          if-no-files-found: error
+
+  # Installs the wheel as a user would, then starts and stops nodes and emulated networks from Python and Go.
+  smoke:
+    name: Smoke test on ${{ matrix.os }}
+    needs: wheel
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-15, windows-2025]
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - uses: actions/download-artifact@v5
+        with:
+          name: wheel
+          path: release
+      - name: Install the wheel
+        run: python -m pip install "$(ls release/*.whl)[node]"
+      - name: Run the demo network
+        run: peerster network up --once
+      - name: Run the Python client's README example
+        run: |
+          awk '/^```python/ { inside = 1; next } inside && /^```/ { exit } inside' clients/python/README.md >"$RUNNER_TEMP/example.py"
+          test -s "$RUNNER_TEMP/example.py"
+          python "$RUNNER_TEMP/example.py"
+      - name: Test the Go client
+        working-directory: clients/go
+        run: go test -run 'TestStartNode|TestAddAndRemoveNodesAndLinks|TestStartedNodeRestarts' .
+      - name: Test the Go node library
+        working-directory: clients/go/gossipnode
+        run: go test -run 'TestCodec|TestDecode|TestStdio|TestNodeRespondsOverUDP' .
