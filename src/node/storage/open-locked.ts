@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, openSync } from 'node:fs';
+import { delimiter } from 'node:path';
 import { text } from 'node:stream/consumers';
 
 /** Flags that lock a file while opening it: O_EXLOCK and O_NONBLOCK on macOS, and libuv's UV_FS_O_EXLOCK on Windows. */
@@ -13,6 +14,8 @@ const LOCKING_FLAGS: Partial<Record<NodeJS.Platform, number>> = { darwin: 0x24, 
  * Windows.
  */
 const LOCKED_CODES = ['EAGAIN', 'EBUSY'];
+/** Directories that are searched for `flock` after the PATH, which can be empty in services and test harnesses. */
+const STANDARD_DIRECTORIES = ['/usr/bin', '/bin', '/usr/local/bin', '/run/current-system/sw/bin'];
 
 /**
  * Opens or creates a file and locks it exclusively until the file is closed.
@@ -41,7 +44,9 @@ export async function openAndLockFile(path: string): Promise<number | undefined>
  * program. Returns false if the file is already locked.
  */
 async function lock(fd: number): Promise<boolean> {
-  const program = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] });
+  const PATH = [process.env['PATH'], ...STANDARD_DIRECTORIES].filter(Boolean).join(delimiter);
+  const env = { ...process.env, PATH };
+  const program = spawn('flock', ['-n', '3'], { env, stdio: ['ignore', 'ignore', 'pipe', fd] });
   const [[status], stderr] = await Promise.all([
     once(program, 'close'),
     text(program.stderr as NodeJS.ReadableStream),
