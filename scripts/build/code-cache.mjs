@@ -4,6 +4,7 @@
 //
 //   node scripts/build/code-cache.mjs BUNDLE
 import { closeSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import { freePorts } from '../lib/free-ports.mjs';
@@ -34,7 +35,7 @@ function importLoader() {
 }
 
 async function warmUp(main) {
-  const sink = openSync('/dev/null', 'w');
+  const sink = openSync(devNull, 'w');
   const stop = new AbortController();
   const errors = [];
   const io = {

@@ -62,8 +62,17 @@ export class ProcessHandle {
     return timedOut ? { ...exit, timedOut, reason: `timed out after ${timeout / 1_000} s` } : exit;
   }
 
-  /** Sends a signal to the process group. Resolves when the supervisor has sent the signal. */
+  /**
+   * Sends a signal to the process group. Resolves when the supervisor has sent the signal.
+   *
+   * @throws UNSUPPORTED on Windows for every signal except SIGKILL.
+   */
   async signal(signal: NodeJS.Signals): Promise<void> {
+    if (process.platform === 'win32' && signal !== 'SIGKILL') {
+      const action = signal === 'SIGTERM' ? 'stopping a process gracefully' : 'pausing or resuming a process';
+      const message = `${action} requires the POSIX signal ${signal}, which Windows does not have; use the emulated engine or WSL 2`;
+      throw new PeersterError('UNSUPPORTED', message);
+    }
     if (signal === 'SIGTERM' || signal === 'SIGKILL') this.isEndExpected = true;
     await this.request({ kind: 'signal', id: this.id, signal });
   }

@@ -53,7 +53,7 @@ export class SupervisedProcess {
     const { input = 'ignore', output = 'pipe' } = this.pipes ?? {};
     const stdio = [input, output, 'pipe'] as const;
     this.child = startAtNormalPriority(() =>
-      spawn(program as string, args, { detached: true, stdio: [...stdio], ...options }),
+      spawn(program as string, args, { detached: true, windowsHide: true, stdio: [...stdio], ...options }),
     );
     this.pipes?.onStarted(this.child.pid);
     for (const stream of [this.child.stdout, this.child.stderr]) if (stream !== null) this.readOutput(stream);
@@ -200,9 +200,12 @@ function startAtNormalPriority<T>(start: () => T): T {
   }
 }
 
-/** Sends a signal to the process group that `pid` leads. Does nothing if the group no longer exists. */
+/**
+ * Sends a signal to the process group that `pid` leads. Does nothing if the group no longer exists. Windows cannot
+ * signal a group, so only the process itself receives the signal there.
+ */
 export function killGroup(pid: number | undefined, signal: NodeJS.Signals): void {
-  if (pid !== undefined) sendSignal(-pid, signal);
+  if (pid !== undefined) sendSignal(process.platform === 'win32' ? pid : -pid, signal);
 }
 
 function sendSignal(pid: number, signal: NodeJS.Signals): void {

@@ -195,19 +195,18 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       const isGraceful = slot.state === 'up' && this.membership !== undefined;
       slot.state = 'removed';
       this.chosenLinks?.update(node, []);
-      if (isGraceful) {
-        // Observers must learn of the removal before the first member reports it.
-        this.reportChange(node, 'removed');
-        await slot.instance?.leave?.();
-      }
+      // Observers must learn of the removal before the first member reports it.
+      if (isGraceful) this.reportChange(node, 'removed');
+      const left = isGraceful ? await Promise.allSettled([slot.instance?.leave?.()]) : [];
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
       // Free the disk space now, because a network with churn removes nodes for as long as it runs.
       await this.directories.removeDataOf(slot.scenarioNode.name);
       if (!isGraceful) this.reportChange(node, 'removed');
-      // Report unlink errors only after the node has been removed. Unlinking can fail if a neighbor is hung.
-      for (const each of unlinked) if (each.status === 'rejected') throw each.reason;
+      // Report errors only after the node has been removed. Unlinking can fail if a neighbor is hung, and Windows cannot
+      // stop a process gracefully.
+      for (const each of [...left, ...unlinked]) if (each.status === 'rejected') throw each.reason;
     });
   }
 
@@ -241,7 +240,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       await this.refreshUnlisted(node);
       const instance = slot.requireUp();
       slot.state = 'paused';
-      await instance.pause();
+      try {
+        await instance.pause();
+      } catch (error) {
+        if (slot.state === 'paused') slot.state = 'up'; // Windows cannot pause a process.
+        throw error;
+      }
       this.reportChange(node, 'paused');
     });
   }
