@@ -61,7 +61,7 @@ export async function testPython({ isThorough }) {
 async function testNewUser(bin) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-wheel-'));
   try {
-    return await testWheel(await packPython(directory, bin), PROGRAM);
+    return await testWheel(await packPython(directory, bin));
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -52,12 +52,7 @@ async function testPackages(tarball, wheel) {
       { env },
     );
     return (
-      await Promise.all([
-        hasVersion,
-        testNpmPackage(tarball, env),
-        testWheel(wheel, env),
-        testGoRelease(modules, version, env),
-      ])
+      await Promise.all([hasVersion, testNpmPackage(tarball), testWheel(wheel), testGoRelease(modules, version, env)])
     ).flat();
   } finally {
     rmSync(prefix, { recursive: true, force: true });

@@ -20,16 +20,19 @@ export async function packNpm(directory) {
   return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 
-/** Installs the tarball in an empty directory and runs the client's README example. Resolves to the outcomes. */
-export function testNpmPackage(tarball, env) {
+/**
+ * Installs the tarball in an empty directory and runs the client's README example with an empty PATH. Resolves to the
+ * outcomes.
+ */
+export function testNpmPackage(tarball) {
   const commands = `
     npm init -y
     npm pkg set type=module
     npm install --no-audit --no-fund '${tarball}'
-    node example.js`;
+    PATH=/nonexistent '${process.execPath}' example.js`;
   const files = { 'example.js': readExample('clients/typescript/README.md', 'ts') };
   return runInEmptyDirectory('npm: the package installs and the README example runs', commands, {
     files,
-    env,
+    env: { PEERSTER_PROGRAM: '' },
   });
 }

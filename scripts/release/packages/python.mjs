@@ -1,5 +1,5 @@
 // Builds and tests the Python package.
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runOrThrow } from '../../check/run.mjs';
 import { readExample, runInEmptyDirectory } from './new-user.mjs';
@@ -22,15 +22,29 @@ export async function packPython(directory, bin) {
   return join(directory, find('.whl'));
 }
 
-/** Installs the wheel in a new virtual environment and runs the README example. Resolves to the outcomes. */
-export function testWheel(wheel, env) {
+/**
+ * Installs the wheel with its `node` extra in a new virtual environment, with neither Node.js nor `peerster` on the
+ * PATH. Runs the README examples and a cluster with data directories. Resolves to the outcomes.
+ */
+export function testWheel(wheel) {
   const commands = `
     python3 -m venv env
-    env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}'
-    env/bin/python example.py`;
-  const files = { 'example.py': readExample(join(SOURCES, 'README.md'), 'python') };
-  return runInEmptyDirectory('python: the wheel installs and the README example runs', commands, {
-    files,
-    env,
-  });
+    export PATH=/nonexistent
+    env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}[node]' pytest
+    env/bin/python example.py
+    env/bin/pytest -q test_gossip.py
+    env/bin/python cluster.py`;
+  const files = {
+    'example.py': readExample(join(SOURCES, 'README.md'), 'python'),
+    'test_gossip.py': readExample('README.md', 'python'),
+    'cluster.py': readFileSync(new URL('cluster.py', import.meta.url), 'utf8'),
+  };
+  return runInEmptyDirectory(
+    'python: the wheel runs the README examples and a cluster without Node.js on the PATH',
+    commands,
+    {
+      files,
+      env: { PEERSTER_PROGRAM: '', PYTHONPATH: '' },
+    },
+  );
 }

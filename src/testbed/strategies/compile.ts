@@ -61,8 +61,10 @@ async function loadCompiler(): Promise<{ readonly build: typeof build }> {
   try {
     return await import('esbuild');
   } catch (error) {
-    const message =
-      'custom strategies require the esbuild package, which is not installed; run "npm install esbuild" where Peerster is installed';
+    // The Python package contains the program without node_modules. Node.js searches the directory of the requiring file.
+    const [program] = (error as { readonly requireStack?: readonly string[] }).requireStack ?? [];
+    const prefix = program === undefined ? '' : ` --prefix "${dirname(program)}"`;
+    const message = `custom strategies require the esbuild package, which is not installed; install npm if necessary, then run: npm install${prefix} esbuild@0.28`;
     throw new PeersterError('UNSUPPORTED', message, { cause: (error as Error).message });
   }
 }

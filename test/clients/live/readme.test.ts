@@ -109,7 +109,7 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('go',
 });
 
 /**
- * Shell commands that install the TypeScript client as symbolic links. The real install script would rebuild `dist`
+ * Shell commands that install the TypeScript client as symbolic links. The documented `npm pack` would rebuild `dist`
  * while other tests are using it.
  */
 const LINK_PACKAGES = `mkdir -p node_modules/.bin
@@ -136,7 +136,7 @@ describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
         const follow = (part: string) => {
           const [, fileName = ''] = /^Create `(.+)`:$/m.exec(part) ?? [];
           directory.write(join(project, fileName), joinBlocks(part, fence));
-          const commands = joinBlocks(part, 'sh').replace(/^.*install\.sh typescript\n.*\n/m, () => LINK_PACKAGES);
+          const commands = joinBlocks(part, 'sh').replace(/^(?:npm .*\n)+/m, () => LINK_PACKAGES);
           return runShell(join(directory.path, project), `set -e; export NO_COLOR=1\n${commands}`);
         };
 

@@ -8,7 +8,7 @@ import re
 import shutil
 import signal
 import subprocess
-import sysconfig
+import sys
 import threading
 from collections import deque
 from collections.abc import Mapping, Sequence
@@ -19,33 +19,42 @@ import grpc
 
 from peerster._credentials import Credentials, credentials_for_program
 from peerster.errors import PeersterError
+from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
 
 _MAX_OUTPUT_LINES = 200
 _DRAIN_TIMEOUT_SECONDS = 2.0
 """Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
 _READY_PREFIX = '{"ready":true'
 
+# Windows ignores start_new_session. A new process group has the same effect on Ctrl-C.
+if sys.platform == "win32":
+    CREATION_FLAGS = subprocess.CREATE_NEW_PROCESS_GROUP
+else:
+    CREATION_FLAGS = 0
+
 
 def find_program(path_option: str | None = None) -> list[str]:
     """Returns the command that runs Peerster.
 
-    The search order is ``path_option``, $PEERSTER_PROGRAM, dist/peerster.cjs in an enclosing repository, the scripts
-    directory of the Python environment (where scripts/install.sh links the program), and the PATH.
-    Raises PeersterError with reason NOT_STARTED if the program is not found.
+    The search order is ``path_option``, $PEERSTER_PROGRAM, the program in this package, dist/peerster.cjs in an
+    enclosing repository, and the PATH.
+    Raises PeersterError with reason NOT_STARTED if the program or a supported version of Node.js is not found.
     """
     named = path_option or os.environ.get("PEERSTER_PROGRAM")
-    builds = [parent / "dist/peerster.cjs" for parent in Path(__file__).resolve().parents]
-    installed = Path(sysconfig.get_path("scripts"), "peerster")
-    for path in [Path(named).absolute()] if named else [*builds, installed]:
-        if path.exists():
-            return ["node", str(path)] if path.suffix == ".cjs" else [str(path)]
+    path = Path(named).absolute() if named else find_bundle()
+    if path is not None and path.exists():
+        try:
+            return [find_node(), str(path)] if path.suffix == ".cjs" else [str(path)]
+        except NodeNotFoundError as error:
+            raise PeersterError(grpc.StatusCode.UNAVAILABLE, str(error), "NOT_STARTED") from None
     found = shutil.which(named or "peerster")
     if found is None:
-        problem = f"{named} does not exist" if named else "cannot find the peerster program"
-        hint = "run `/path/to/peerster/scripts/install.sh python` in your project"
-        if named:
-            hint = f"correct the program path (see PEERSTER_PROGRAM), or unset it and {hint}"
-        raise PeersterError(grpc.StatusCode.UNAVAILABLE, f"{problem}: {hint}", "NOT_STARTED")
+        message = (
+            f"{named} does not exist: correct the program path (see PEERSTER_PROGRAM), or unset it to use the default"
+            if named
+            else f"cannot find the peerster program: {INSTALL_HINT}"
+        )
+        raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
     return [found]
 
 
@@ -112,6 +121,7 @@ class Process:
             encoding="utf-8",
             errors="replace",  # A decoding error would stop the reader and block the program.
             start_new_session=True,
+            creationflags=CREATION_FLAGS,
             env=self._env,
         )
         self._is_ready = False
@@ -135,7 +145,7 @@ class Process:
         return self.ready_message
 
     def stop(self, timeout: float = 5.0) -> None:
-        """Closes standard input and waits for the program to exit. Sends SIGKILL after ``timeout`` seconds.
+        """Closes standard input and waits for the program to exit. Kills it after ``timeout`` seconds.
 
         Unlike SIGTERM, closing standard input does not make a node hand over its messages.
         """
@@ -144,17 +154,21 @@ class Process:
         try:
             self._child.wait(timeout)
         except subprocess.TimeoutExpired:
-            self._signal(signal.SIGKILL)
+            self._kill_child()
         self._reap()
 
     def kill(self) -> None:
-        """Sends SIGKILL and waits for the program to exit."""
-        self._signal(signal.SIGKILL)
+        """Kills the program and waits for it to exit."""
+        self._kill_child()
         self._reap()
 
-    def _signal(self, number: signal.Signals) -> None:
-        if self._child.poll() is None:
-            os.killpg(self._child.pid, number)
+    def _kill_child(self) -> None:
+        if self._child.poll() is not None:
+            return
+        if sys.platform == "win32":
+            self._child.kill()
+        else:
+            os.killpg(self._child.pid, signal.SIGKILL)
 
     def _reap(self) -> None:
         self._child.wait()

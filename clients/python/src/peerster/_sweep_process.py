@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import pty
 import signal
 import subprocess
 import sys
@@ -11,6 +10,7 @@ from collections.abc import Sequence
 
 import grpc
 
+from peerster._program import CREATION_FLAGS
 from peerster.errors import PeersterError
 
 _OVERWRITE = "\r\x1b[K"
@@ -22,7 +22,13 @@ class SweepProcess:
 
     def __init__(self, command: Sequence[str], shows_progress: bool) -> None:
         self._shows_progress = shows_progress
-        self._terminal, child_terminal = pty.openpty()  # The program reports progress only to a terminal.
+        # The program reports progress only to a terminal.
+        if sys.platform == "win32":
+            self._terminal, child_terminal = os.pipe()
+            if shows_progress:
+                print("peerster: sweep progress needs a POSIX pseudoterminal and is not shown", file=sys.stderr)
+        else:
+            self._terminal, child_terminal = os.openpty()
         try:
             self._child = subprocess.Popen(
                 command,
@@ -30,6 +36,7 @@ class SweepProcess:
                 stdout=subprocess.DEVNULL,
                 stderr=child_terminal,
                 start_new_session=True,  # Ctrl-C reaches only this process, which then stops the child.
+                creationflags=CREATION_FLAGS,
                 env={**os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"},
             )
         finally:
@@ -42,9 +49,12 @@ class SweepProcess:
             raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, output, "SWEEP_FAILED")
 
     def stop(self) -> None:
-        """Stops the sweep gracefully. Completed runs are kept."""
+        """Stops the sweep, gracefully except on Windows. Completed runs are kept."""
         if self._child.poll() is None:
-            os.killpg(self._child.pid, signal.SIGTERM)
+            if sys.platform == "win32":
+                self._child.terminate()
+            else:
+                os.killpg(self._child.pid, signal.SIGTERM)
             self._child.wait()
 
     def _forward_output(self) -> str:

@@ -38,7 +38,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--peerster-program",
         metavar="PATH",
-        help="path of the Peerster program (default: $PEERSTER_PROGRAM, or the installed peerster)",
+        help="path of the Peerster program (default: $PEERSTER_PROGRAM, or the program in the package)",
     )
     group.addoption(
         "--peerster-engine",

@@ -140,6 +140,7 @@ export class Program implements AsyncDisposable {
       cwd: this.cwd,
       stdio: ['pipe', 'pipe', 'pipe'],
       detached: true,
+      windowsHide: true,
     });
     child.once('error', ({ message }) => this.recordLine(message)); // The spawn failed. A `close` event follows.
     const exited = new Promise<undefined>((resolve) => child.once('close', () => resolve(undefined)));
@@ -174,10 +175,9 @@ function findProgram(): string {
     : PROGRAM_PATHS.map((path) => fileURLToPath(new URL(path, import.meta.url)));
   const found = paths.find((path) => existsSync(path));
   if (found === undefined) {
-    const install = 'run `/path/to/peerster/scripts/install.sh typescript` in your project';
     const hint = override
-      ? `set PEERSTER_PROGRAM to the path of the peerster program, or unset it and ${install}`
-      : install;
+      ? 'set PEERSTER_PROGRAM to the path of the peerster program, or unset it to use the program in this package'
+      : 'run `make build` in the clone, or install the tarball from `npm pack /path/to/peerster`';
     throw new Error(`${paths[0]} does not exist: ${hint}`);
   }
   return found;

@@ -145,8 +145,8 @@ class Node:
             data: Directory in which the node persists its log. By default, the log is only in memory.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
             flags: Additional command-line flags, for example ``["-antiEntropy=10"]``.
-            program_path: Path of the Peerster program. Defaults to $PEERSTER_PROGRAM, then to the build in the
-                enclosing repository, then to ``peerster`` in the virtual environment or on the PATH.
+            program_path: Path of the Peerster program. Defaults to $PEERSTER_PROGRAM, then to the program in this
+                package or in the enclosing repository, then to ``peerster`` on the PATH.
 
         Raises:
             PeersterError: NOT_STARTED if the program is missing or does not become ready.
