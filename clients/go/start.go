@@ -21,15 +21,15 @@ var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
 // StartNode starts a standalone node in a new process, on free ports of 127.0.0.1, and waits until the node is ready.
 // [Node.Close] stops the node. The node also exits when the calling process exits.
 //
-// The flags are passed to "peerster node", for example "-data=alice-data" for persistent storage, or "-join=ADDRESS",
-// "-cluster-key=FILE" and "-tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
+// The flags are passed to "peerster node", for example "--data=alice-data" for persistent storage, or "--join=ADDRESS",
+// "--cluster-key=FILE" and "--tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
 // a seed. The default dissemination strategy is tree. Relative paths, including the default _SharedFiles and _Downloads
 // directories, are resolved against the working directory.
 //
 // StartNode fails with reason NOT_STARTED if the program is missing, does not have version [Version], exits, or is not
 // ready within 20 seconds. The error includes the program's output.
 //
-//	alice, err := peerster.StartNode(ctx, "alice", "-data=alice-data")
+//	alice, err := peerster.StartNode(ctx, "alice", "--data=alice-data")
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
 	args := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
 	process, ready, err := program.Start(ctx, Version, nodeEnvironment, args...)

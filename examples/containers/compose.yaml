@@ -29,17 +29,17 @@ services:
     volumes: ["keys:/keys"]
   alice:
     <<: *node
-    command: [node, -name=alice, "-join=alice:5000,bob:5000", -cluster-key=/keys/cluster.key]
+    command: [node, --name=alice, "--join=alice:5000,bob:5000", --cluster-key=/keys/cluster.key]
     ports: ["10000:10000", "127.0.0.1:9100:9100"]
     volumes: ["alice:/data", "tls:/data/tls", "keys:/keys:ro"]
   bob:
     <<: *node
-    command: [node, -name=bob, "-join=alice:5000,bob:5000", -cluster-key=/keys/cluster.key]
+    command: [node, --name=bob, "--join=alice:5000,bob:5000", --cluster-key=/keys/cluster.key]
     ports: ["10001:10000", "127.0.0.1:9101:9100"]
     volumes: ["bob:/data", "tls:/data/tls", "keys:/keys:ro"]
   carol:
     <<: *node
-    command: [node, -name=carol, "-join=alice:5000,bob:5000", -cluster-key=/keys/cluster.key]
+    command: [node, --name=carol, "--join=alice:5000,bob:5000", --cluster-key=/keys/cluster.key]
     ports: ["10002:10000", "127.0.0.1:9102:9100"]
     volumes: ["carol:/data", "tls:/data/tls", "keys:/keys:ro"]
 

@@ -38,7 +38,7 @@ spec:
         - name: node
           image: peerster # Built from examples/containers/Dockerfile.
           imagePullPolicy: IfNotPresent
-          args: [node, "-name=$(POD_NAME)", "-join=peerster:5000", -cluster-key=/keys/cluster.key]
+          args: [node, "--name=$(POD_NAME)", "--join=peerster:5000", --cluster-key=/keys/cluster.key]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           ports:

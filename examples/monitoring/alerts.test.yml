@@ -45,4 +45,4 @@ tests:
             exp_annotations:
               summary: "b has received nothing from its peers for over a minute"
               description: >-
-                Check for a firewall that blocks UDP, an incorrect -advertise address, or an outage of all peers.
+                Check for a firewall that blocks UDP, an incorrect --advertise address, or an outage of all peers.

@@ -21,7 +21,7 @@ groups:
           summary: "{{ $labels.instance }} is not ready"
           description: >-
             The node is recovering its rumor IDs, joining its cluster or fetching the history. /readyz returns the reason.
-            Check the -peers and -join flags and the cluster key, and check that UDP traffic reaches the other nodes.
+            Check the --peers and --join flags and the cluster key, and check that UDP traffic reaches the other nodes.
 
       - alert: PeersterNodeIsolated
         expr: time() - peerster_last_receive_timestamp_seconds > 60 and on (instance, job) sum by (instance, job) (peerster_peers) > 0
@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has received nothing from its peers for over a minute"
           description: >-
-            Check for a firewall that blocks UDP, an incorrect -advertise address, or an outage of all peers.
+            Check for a firewall that blocks UDP, an incorrect --advertise address, or an outage of all peers.
 
       - alert: PeersterNodeLagging
         expr: peerster_version_vector_rumors < on (job) group_left () max by (job) (peerster_version_vector_rumors offset 1m)
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: "The p99 log sync latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: >-
-            By default, SendMessage waits for a sync. Move the data directory (-data) to a faster disk, or check for
+            By default, SendMessage waits for a sync. Move the data directory (--data) to a faster disk, or check for
             other processes that write to the disk.
 
       - alert: PeersterEventLoopLag

@@ -1,7 +1,7 @@
 // Flooding: each node forwards a new rumor once to every neighbor except the sender.
 //
 //   peerster network run examples/networks/flood.yaml
-//   peerster node -strategy=examples/strategies/flood.ts
+//   peerster node --strategy=examples/strategies/flood.ts
 import type { Strategy, StrategyContext } from 'peerster';
 
 export default (node: StrategyContext): Strategy => ({

@@ -48,7 +48,7 @@ export interface StartNodeOptions {
   /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
   readonly tls?: string;
   /**
-   * Additional flags of `peerster node`, for example `-antiEntropy=10`. Paths are relative to the working directory.
+   * Additional flags of `peerster node`, for example `--anti-entropy=10`. Paths are relative to the working directory.
    */
   readonly flags?: readonly string[];
 }

@@ -144,7 +144,7 @@ class Node:
             tags: Tags that all members see in their member lists. Requires membership.
             data: Directory in which the node persists its log. By default, the log is only in memory.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
-            flags: Additional command-line flags, for example ``["-antiEntropy=10"]``.
+            flags: Additional command-line flags, for example ``["--anti-entropy=10"]``.
             program_path: Path of the Peerster program. Defaults to $PEERSTER_PROGRAM, then to the program in this
                 package or in the enclosing repository, then to ``peerster`` on the PATH.
 
