@@ -230,7 +230,7 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
 	//     `revision` is set.
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
@@ -243,13 +243,13 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	// - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
 	// - UNAVAILABLE (CLOSED): The node shut down.
 	WatchMembers(ctx context.Context, in *WatchMembersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchMembersResponse], error)
 	// Joins the node to the members at the given addresses, which merges their views of the cluster.
 	//
 	// The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-	// addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+	// addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 	//
 	// Errors:
 	//
@@ -263,11 +263,11 @@ type NodeServiceClient interface {
 	// Sets and removes tags of this node. Tags that the request does not mention keep their values.
 	//
 	// The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
-	// not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+	// not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
 	//     tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
 	UpdateTags(ctx context.Context, in *UpdateTagsRequest, opts ...grpc.CallOption) (*UpdateTagsResponse, error)
@@ -281,7 +281,7 @@ type NodeServiceClient interface {
 	// Errors:
 	//
 	//   - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-	//     `-join` or `-membership`.
+	//     `--join` or `--membership`.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
 	//   - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
 	ForceLeave(ctx context.Context, in *ForceLeaveRequest, opts ...grpc.CallOption) (*ForceLeaveResponse, error)
@@ -310,7 +310,7 @@ type NodeServiceClient interface {
 	// Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 	//
 	// Use this method so that course nodes can send private messages to a node that has published nothing. To announce
-	// routes periodically, start the node with `-rtimer`.
+	// routes periodically, start the node with `--rtimer`.
 	//
 	// Errors:
 	//
@@ -893,7 +893,7 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
 	//     `revision` is set.
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
@@ -906,13 +906,13 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	// - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
 	// - UNAVAILABLE (CLOSED): The node shut down.
 	WatchMembers(*WatchMembersRequest, grpc.ServerStreamingServer[WatchMembersResponse]) error
 	// Joins the node to the members at the given addresses, which merges their views of the cluster.
 	//
 	// The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-	// addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+	// addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 	//
 	// Errors:
 	//
@@ -926,11 +926,11 @@ type NodeServiceServer interface {
 	// Sets and removes tags of this node. Tags that the request does not mention keep their values.
 	//
 	// The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
-	// not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+	// not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
 	//     tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
 	UpdateTags(context.Context, *UpdateTagsRequest) (*UpdateTagsResponse, error)
@@ -944,7 +944,7 @@ type NodeServiceServer interface {
 	// Errors:
 	//
 	//   - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-	//     `-join` or `-membership`.
+	//     `--join` or `--membership`.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
 	//   - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
 	ForceLeave(context.Context, *ForceLeaveRequest) (*ForceLeaveResponse, error)
@@ -973,7 +973,7 @@ type NodeServiceServer interface {
 	// Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 	//
 	// Use this method so that course nodes can send private messages to a node that has published nothing. To announce
-	// routes periodically, start the node with `-rtimer`.
+	// routes periodically, start the node with `--rtimer`.
 	//
 	// Errors:
 	//

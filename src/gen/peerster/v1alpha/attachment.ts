@@ -26,7 +26,7 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
 
 /**
  * The API that the `attached` engine uses to borrow a running node for a test run (see docs/guides/attached-nodes.md).
- * A node serves this API only if it was started with `-allow-attach`.
+ * A node serves this API only if it was started with `--allow-attach`.
  *
  * An attached node restarts with no messages or peers, and uses the settings and the dissemination strategy of the run.
  * It exchanges datagrams only with its assigned neighbors and applies the run's faults to that traffic. When the run
@@ -35,7 +35,7 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
  *
  * Errors have the same format as in NodeService. The following errors are common to all methods and are not repeated:
  *
- * - UNIMPLEMENTED (UNSUPPORTED): The node was started without `-allow-attach`.
+ * - UNIMPLEMENTED (UNSUPPORTED): The node was started without `--allow-attach`.
  * - UNAVAILABLE (CLOSED): The node is restarting or shutting down.
  * - UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
  *   valid credentials.
@@ -76,7 +76,7 @@ export interface AttachRequest {
   /** Optional. The seed for the random choices of the node and its links. Must not exceed 2^53 - 1. */
   seed: bigint;
   /**
-   * Optional. The name of the cluster that the node belongs to during the run, regardless of its `-cluster` flag. If
+   * Optional. The name of the cluster that the node belongs to during the run, regardless of its `--cluster` flag. If
    * empty, the node belongs to no cluster during the run.
    */
   cluster: string;

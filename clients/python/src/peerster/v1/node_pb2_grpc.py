@@ -359,7 +359,7 @@ class NodeServiceServicer(object):
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
         `revision` is set.
         """
@@ -377,7 +377,7 @@ class NodeServiceServicer(object):
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
         - UNAVAILABLE (CLOSED): The node shut down.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -388,7 +388,7 @@ class NodeServiceServicer(object):
         """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
         The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-        addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+        addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 
         Errors:
 
@@ -407,11 +407,11 @@ class NodeServiceServicer(object):
         """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
         The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
-        not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+        not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
         tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
         """
@@ -430,7 +430,7 @@ class NodeServiceServicer(object):
         Errors:
 
         - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-        `-join` or `-membership`.
+        `--join` or `--membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
         - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
         """
@@ -479,7 +479,7 @@ class NodeServiceServicer(object):
         """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
         Use this method so that course nodes can send private messages to a node that has published nothing. To announce
-        routes periodically, start the node with `-rtimer`.
+        routes periodically, start the node with `--rtimer`.
 
         Errors:
 

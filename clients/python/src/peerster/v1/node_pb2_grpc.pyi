@@ -239,7 +239,7 @@ class NodeServiceStub:
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
       `revision` is set.
     """
@@ -257,7 +257,7 @@ class NodeServiceStub:
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
     - UNAVAILABLE (CLOSED): The node shut down.
     """
 
@@ -268,7 +268,7 @@ class NodeServiceStub:
     """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
     The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-    addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+    addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 
     Errors:
 
@@ -287,11 +287,11 @@ class NodeServiceStub:
     """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
     The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
-    not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+    not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
       tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
     """
@@ -310,7 +310,7 @@ class NodeServiceStub:
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-      `-join` or `-membership`.
+      `--join` or `--membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
     - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
     """
@@ -358,7 +358,7 @@ class NodeServiceStub:
     """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
     Use this method so that course nodes can send private messages to a node that has published nothing. To announce
-    routes periodically, start the node with `-rtimer`.
+    routes periodically, start the node with `--rtimer`.
 
     Errors:
 
@@ -694,7 +694,7 @@ class NodeServiceAsyncStub:
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
       `revision` is set.
     """
@@ -712,7 +712,7 @@ class NodeServiceAsyncStub:
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
     - UNAVAILABLE (CLOSED): The node shut down.
     """
 
@@ -723,7 +723,7 @@ class NodeServiceAsyncStub:
     """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
     The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-    addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+    addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 
     Errors:
 
@@ -742,11 +742,11 @@ class NodeServiceAsyncStub:
     """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
     The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
-    not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+    not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
       tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
     """
@@ -765,7 +765,7 @@ class NodeServiceAsyncStub:
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-      `-join` or `-membership`.
+      `--join` or `--membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
     - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
     """
@@ -813,7 +813,7 @@ class NodeServiceAsyncStub:
     """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
     Use this method so that course nodes can send private messages to a node that has published nothing. To announce
-    routes periodically, start the node with `-rtimer`.
+    routes periodically, start the node with `--rtimer`.
 
     Errors:
 
@@ -1167,7 +1167,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
           `revision` is set.
         """
@@ -1187,7 +1187,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
         - UNAVAILABLE (CLOSED): The node shut down.
         """
 
@@ -1200,7 +1200,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
         The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
-        addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+        addresses are not persisted, so use `--join` for the seeds that the node needs after a restart.
 
         Errors:
 
@@ -1221,11 +1221,11 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
         The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
-        not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+        not wait for them. Tags are not persisted, so a restarted node has the tags of its `--tag` flags.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `--join` or `--membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
           tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
         """
@@ -1246,7 +1246,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
-          `-join` or `-membership`.
+          `--join` or `--membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
         - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
         """
@@ -1302,7 +1302,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
         Use this method so that course nodes can send private messages to a node that has published nothing. To announce
-        routes periodically, start the node with `-rtimer`.
+        routes periodically, start the node with `--rtimer`.
 
         Errors:
 
