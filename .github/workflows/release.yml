@@ -28,7 +28,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The breaking change check needs the history.
           persist-credentials: false
       - name: Check the tag and the configuration
         run: |
