@@ -33,27 +33,17 @@ async function release() {
     packGo(modules, version),
   ]);
   console.log(`Wrote the packages for version ${version} to release/.`);
-  process.exitCode = printSummary(await testPackages(npm.path, wheel)).status;
+  const tests = [testCommand(npm.path), testNpmPackage(npm.path), testWheel(wheel), testGoRelease(modules, version)];
+  process.exitCode = printSummary((await Promise.all(tests)).flat()).status;
 }
 
-/**
- * Installs the `peerster` command from the tarball into a temporary directory, adds it to the PATH, and tests each
- * client package.
- */
-async function testPackages(tarball, wheel) {
+/** Installs the `peerster` command from the tarball into a temporary directory and checks its version. */
+async function testCommand(tarball) {
   const prefix = mkdtempSync(join(tmpdir(), 'peerster-command-'));
-  const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };
   try {
     await runOrThrow('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
-    const hasVersion = runCheck(
-      'the installed command prints the release version',
-      'sh',
-      ['-c', `peerster --version | grep -q '^${version} '`],
-      { env },
-    );
-    return (
-      await Promise.all([hasVersion, testNpmPackage(tarball), testWheel(wheel), testGoRelease(modules, version, env)])
-    ).flat();
+    const script = `'${prefix}/bin/peerster' --version | grep -q '^${version} '`;
+    return await runCheck('the installed command prints the release version', 'sh', ['-c', script]);
   } finally {
     rmSync(prefix, { recursive: true, force: true });
   }

@@ -56,7 +56,7 @@ async function makeRepository(path, version) {
  * example must fail at first, and pass after each of the installation methods that its error message describes. The
  * wheel and the npm tarball must be in the parent of `directory`. Resolves to the outcomes.
  */
-export async function testGoRelease(directory, version, env) {
+export async function testGoRelease(directory, version) {
   const temporary = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
   const [known, proxy] = (await runOrThrow('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
   const sources = {
@@ -93,7 +93,7 @@ export async function testGoRelease(directory, version, env) {
     };
     return await runInEmptyDirectory('go: the README example passes after following its error message', commands, {
       files: { 'ring_test.go': readExample(README, 'go') },
-      env: { ...env, ...sources, ...user },
+      env: { ...sources, ...user },
     });
   } finally {
     rmSync(temporary, { recursive: true, force: true });
