@@ -361,19 +361,10 @@ describe('external program lifecycle and failures', () => {
   test('a build failure appears in the text, JSON, JUnit and HTML reports', async () => {
     const out = (ending: string) => join(directory, `out.${ending}`);
     writeFileSync(out('yaml'), 'nodes: 2\ntopology: line\n');
-    const outputs = ['json', 'junit', 'html'].flatMap((form) => [`--${form}`, out(form)]);
-    const run = await runCommand(
-      'network',
-      'run',
-      out('yaml'),
-      '--directory',
-      directory,
-      '--build',
-      'echo no <way>; exit 2',
-      ...outputs,
-    );
+    const command = ['network', 'run', out('yaml'), '--directory', directory, '--build', 'echo no <way>; exit 2'];
+    const run = await runCommand(...command, '--junit', out('junit'), '--html', out('html'));
     expect([run.status, run.lines[0]]).toEqual([1, 'outcome  FAIL']);
-    expect(JSON.parse(readFileSync(out('json'), 'utf8'))).toMatchObject({
+    expect(JSON.parse((await runCommand(...command, '--json')).lines.join('\n'))).toMatchObject({
       outcome: 'FAIL',
       reasons: [expect.stringContaining('no <way>')],
     });
@@ -381,7 +372,7 @@ describe('external program lifecycle and failures', () => {
       /name="programs build and start">\s*<failure message="cannot build .*no &lt;way&gt;/s,
     );
     expect(readFileSync(out('html'), 'utf8')).toContain('no &lt;way&gt;');
-    for (const ending of ['yaml', 'json', 'junit', 'html']) rmSync(out(ending));
+    for (const ending of ['yaml', 'junit', 'html']) rmSync(out(ending));
   });
 
   test('publishing fails with a descriptive error if the client command fails or is missing', async () => {
