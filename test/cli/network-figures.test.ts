@@ -43,10 +43,11 @@ function readCsv(name: string): Record<string, string | undefined>[] {
 
 test.each([1, 6])('all reports show the same figures for %i runs', async (runs) => {
   const common = [write('figures.yaml', NETWORK), '--runs', String(runs)];
-  const outputs = ['json', 'html', 'deliveries', 'junit'].flatMap((kind) => [`--${kind}`, join(directory, kind)]);
+  const outputs = ['html', 'deliveries', 'junit'].flatMap((kind) => [`--${kind}`, join(directory, kind)]);
   const text = (await run('network', 'run', ...common, ...outputs)).io.stdout;
   const compared = (await run('network', 'run', ...common, '--compare', 'mongering,tree')).io.stdout;
-  const [html, json] = [read('html'), JSON.parse(read('json'))];
+  const html = read('html');
+  const json = JSON.parse((await run('network', 'run', ...common, '--json')).io.stdout);
   const { metrics } = json.summary;
   const figure = (name: SummaryMetric, part = 'median'): string => formatMetric(name, metrics[name][part]);
 
