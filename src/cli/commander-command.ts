@@ -79,7 +79,10 @@ function configure(parser: Parser, io: Io): void {
   parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
 }
 
-/** Makes the parser accept every option with one or two dashes, as `peerster node` does. */
+/**
+ * Makes the parser accept every option with one or two dashes, and boolean options with `=true` or `=false`, as
+ * `peerster node` does.
+ */
 function allowOneOrTwoDashes(parser: Parser): void {
   const parseOptions = parser.parseOptions.bind(parser);
   parser.parseOptions = (argv) => parseOptions(normalizeDashes(parser, argv));
@@ -91,6 +94,7 @@ function allowOneOrTwoDashes(parser: Parser): void {
  */
 function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
   const words = [...argv];
+  const booleans = new Map<number, Option>();
   let isInSubcommand = false;
   for (let i = 0; i < words.length && words[i] !== '--'; i++) {
     const word = words[i] as string;
@@ -98,13 +102,40 @@ function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
     const option = findOption(parser, name);
     if (option !== undefined) {
       words[i] = `${option.long}${word.slice(name.length)}`;
-      if (option.required && value === undefined) i++;
+      if (!option.required && !option.optional) booleans.set(i, option);
+      else if (option.required && value === undefined) i++;
     } else if (!isInSubcommand && /^--?h(elp)?$/.test(word)) words[i] = '--help';
     // Commander would read an unknown option such as -about as the short option -a with the value "bout".
     else if (/^-[a-z][a-z-]+$/i.test(name) && findOption(parser, name.slice(0, 2)) !== undefined) words[i] = `-${word}`;
     else isInSubcommand ||= parser.commands.some((each) => [each.name(), ...each.aliases()].includes(word));
   }
-  return words;
+  return resolveBooleanValues(parser, words, booleans);
+}
+
+/**
+ * Removes `=true` from boolean options, and removes the options whose last value is false, because commander accepts no
+ * values for them.
+ *
+ * @param booleans The boolean options in `words`, by position.
+ * @throws UsageError if a value is not a boolean.
+ */
+function resolveBooleanValues(parser: Parser, words: string[], booleans: ReadonlyMap<number, Option>): string[] {
+  const isOn = new Map<Option, boolean>();
+  for (const [i, option] of booleans) {
+    const text = words[i]?.split(/=(.*)/s)[1] ?? 'true';
+    const value = parseBoolean(text);
+    if (value === undefined) throw new UsageError(`invalid ${option.long} value "${text}": must be true or false`);
+    isOn.set(option, value);
+  }
+  return words.flatMap((word, i) => {
+    const option = booleans.get(i);
+    if (option === undefined) return word;
+    if (isOn.get(option)) return option.long as string;
+    // Keep the default, but mark it as set on the command line so that it overrides the environment variable.
+    const name = option.attributeName();
+    parser.setOptionValueWithSource(name, parser.getOptionValue(name), 'cli');
+    return [];
+  });
 }
 
 /** Returns the option that a word such as `--json` or `-json` names, by its long or short name. */

@@ -6,7 +6,7 @@ import { addressOption, commanderCommand } from '../../src/cli/commander-command
 import { FakeIo, run } from './fake-io.js';
 
 /** Runs a command that has one subcommand, and returns the options and arguments that the subcommand received. */
-async function parse(line: string): Promise<unknown> {
+async function parse(line: string, env: Record<string, string> = {}): Promise<unknown> {
   let received: unknown;
   const command = commanderCommand(() => {
     const parser = new Parser('test');
@@ -22,7 +22,7 @@ async function parse(line: string): Promise<unknown> {
       });
     return parser;
   });
-  await command(line.split(' '), new FakeIo());
+  await command(line.split(' '), Object.assign(new FakeIo(), { env }));
   return received;
 }
 
@@ -32,6 +32,9 @@ test.for([
   ),
   ['sub -about:7', { address: 'bout:7' }],
   ['sub -all -no-wait', { all: true, wait: false }],
+  ['sub -all=true --no-wait=1', { all: true, wait: false }],
+  ['sub -all=false --all --no-wait=false', { all: true, wait: true }],
+  ['sub -text -all=false', { text: '-all=false' }],
   ['sub -state a b -all', { state: ['a', 'b'], all: true }],
   ['sub -text=a=b', { text: 'a=b' }],
   ['sub -text -no-wait', { text: '-no-wait', wait: true }],
@@ -42,6 +45,17 @@ test.for([
   ['sub -all -- -text -address -help', { all: true, words: ['-text', '-address', '-help'] }],
 ] as const)('parses "%s"', async ([line, expected]) => {
   expect(await parse(line)).toMatchObject(expected);
+});
+
+test('disables a boolean option with =false, overriding an earlier option and the environment variable', async () => {
+  const env = { TEST_SUB_ALL: 'true' };
+  expect(await parse('sub', env)).toHaveProperty('all', true);
+  expect(await parse('sub --all --all=false', env)).not.toHaveProperty('all', true);
+});
+
+test('rejects a value of a boolean option that is not true or false', async () => {
+  const { status, io } = await run('members', '--json=out.json');
+  expect([status, io.stderr]).toEqual([2, expect.stringContaining('invalid --json value "out.json": must be true or')]);
 });
 
 test.for(['members', 'network', 'network run', 'tls'])('"peerster %s -help" prints the help', async (command) => {
