@@ -43,7 +43,7 @@ const (
 // and its applications, instances and timers are not safe for concurrent use. To end a run from another goroutine,
 // cancel the context of the run.
 //
-// On the emulated engine, the clock stands still while a handler runs, and the same seed gives the same sequence of
+// On the emulated engine, the clock is paused while a handler runs, and the same seed gives the same sequence of
 // calls. The loop cannot make these things deterministic: your own goroutines, the wall clock, random numbers that do not
 // come from [Application.Random], the iteration order of maps, and real sockets. A call that waits, such as
 // [Network.Advance] or a send with MinReplicas or under backpressure, moves the clock and delays all other handlers.

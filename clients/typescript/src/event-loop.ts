@@ -84,7 +84,7 @@ interface ScheduledCall {
   /** The application that owns the timer, or undefined for a timer of the loop. */
   readonly run: Run | undefined;
   readonly interval: number | undefined;
-  /** Due time. For a timer that was created between two runs, the delay from the start of the next run. */
+  /** Due time in milliseconds. If the timer was created between runs, the value is relative to the next run. */
   due: number;
   isRelative: boolean;
 }
@@ -94,7 +94,7 @@ interface ScheduledCall {
  * only during {@link EventLoop.runFor} and {@link EventLoop.runUntil}.
  *
  * In an emulated network, the same seed reproduces the same run. At one instant, starts and stops come first, then
- * messages and member changes, then timers. The clock stands still while a handler runs, unless the handler makes a
+ * messages and member changes, then timers. The clock is paused while a handler runs, unless the handler makes a
  * call that waits, such as a send with `minReplicas`. Promises that a handler does not await, `setTimeout`, `Date.now`,
  * `Math.random` and real sockets are not deterministic.
  *
