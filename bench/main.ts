@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import type { Measurement } from './harness/measurement.js';
 import { writePages } from './harness/report.js';
 import { hasFailed, loadResults, type Results, rowResultsOf, saveResults, summarize } from './harness/results.js';
-import { runRounds } from './harness/rounds.js';
+import { concatRounds, runRounds } from './harness/rounds.js';
 import { formatTable } from './harness/table.js';
 import { MEASUREMENTS } from './measurements/all.js';
 import { THRESHOLDS } from './thresholds.js';
@@ -61,9 +61,19 @@ async function measure(measurement: Measurement): Promise<void> {
   const unmetPrerequisite = measurement.checkPrerequisites?.();
   if (unmetPrerequisite !== undefined) throw new Error(unmetPrerequisite);
   const startedAt = performance.now();
-  const rounds = await runRounds(measurement, Number(values.reps ?? measurement.repetitions), console.error);
-  console.error(`${measurement.name}: took ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+  const repetitions = Number(values.reps ?? measurement.repetitions);
+  const rounds = await runRounds(measurement, repetitions, console.error);
   results[measurement.name] = summarize(measurement, rounds);
+  const missed = rowResultsOf([measurement], results).filter(({ verdict }) => verdict === 'missed');
+  if (values.check && missed.length > 0) {
+    // A brief slowdown of the machine can decide the median of a few rounds, but a regression affects every round.
+    console.error(
+      `${measurement.name}: missed ${missed.map(({ id }) => id).join(', ')}; running more rounds to confirm`,
+    );
+    const more = await runRounds(measurement, 2 * repetitions, console.error);
+    results[measurement.name] = summarize(measurement, concatRounds(rounds, more));
+  }
+  console.error(`${measurement.name}: took ${Math.round((performance.now() - startedAt) / 1_000)} s`);
   if (!values.check) saveResults(results);
 }
 

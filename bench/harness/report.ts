@@ -49,6 +49,7 @@ ${sections.join('\n\n')}
 ## Regression guards
 
 The guards in \`bench/thresholds.ts\` leave room for noise. They detect regressions and are not performance targets.
+If a result misses its guard, \`make bench-check\` triples the number of rounds and checks the median of all rounds.
 
 ${formatTable(guards, 'description')}
 

@@ -46,6 +46,15 @@ export async function runRounds(
   return { rounds, invalidJobs, skippedJobs };
 }
 
+/** Combines two series of rounds of the same measurement. */
+export function concatRounds(first: Rounds, second: Rounds): Rounds {
+  return {
+    rounds: [...first.rounds, ...second.rounds],
+    invalidJobs: new Set([...first.invalidJobs, ...second.invalidJobs]),
+    skippedJobs: new Set([...first.skippedJobs, ...second.skippedJobs]),
+  };
+}
+
 /**
  * Runs a job, and repeats it if the kernel dropped datagrams (RcvbufErrors increased). A run with drops is limited by
  * the socket buffer size and says little about the program.
