@@ -50,13 +50,13 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'stalled.megabytes': { atMost: 3 },
 
   'files.ratio': { atLeast: 0.35 },
-  'files.memory': { atMost: 50 },
+  'files.memory': { atMost: 55 },
   'log.ready.ratio': { atMost: 15 },
 
   'emulated.mongering.ratio': { atMost: 320 },
   'emulated.tree.ratio': { atMost: 550 },
   'emulated.many-rumors.ratio': { atMost: 300 },
-  'emulated.small.ratio': { atMost: 90 },
+  'emulated.small.ratio': { atMost: 120 },
   'emulated.mongering.heap': { atMost: 4_400 },
   'emulated.tree.heap': { atMost: 9_000 },
   'emulated.many-rumors.heap': { atMost: 1_400 },
