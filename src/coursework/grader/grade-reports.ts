@@ -244,7 +244,7 @@ function toJunitSuite({ result, parts, total, failures, reviewNotes }: Grade): J
   const passedCases = parts
     .filter(({ earned, points }) => total !== undefined && earned >= points)
     .map(({ name }): JunitCase => ({ name }));
-  const skippedCases = reviewNotes.map((note): JunitCase => ({ name: 'needs regrading', skipped: note }));
+  const skippedCases = reviewNotes.map((note): JunitCase => ({ name: 'needs review', skipped: note }));
   return {
     name: result.submission,
     className: result.submission,

@@ -151,6 +151,11 @@ test('the JUnit report has one suite per submission and one failed test case per
   expect(xml).toContain('<testsuite name="Zoë" tests="2" failures="0"');
 });
 
+test('the JUnit report marks a submission without a grade as "needs review"', () => {
+  const ungraded = gradeClass(GRADING, [submission('Ann', { failure: 'there is no go', isGraderFailure: true })]);
+  expect(gradesToJunit(ungraded)).toContain('name="needs review"');
+});
+
 describe('renderStudentPage', () => {
   const page = renderStudentPage(GRADING, gradeOf('=HYPERLINK("x")'));
 
