@@ -200,7 +200,7 @@ function wrapDescription(description: string): string {
 }
 
 function formatFlagGroups(groups: FlagGroups, showsVariables: boolean): string {
-  const syntax = `Flags can be written as --name=value or --name value, and boolean flags as
+  const syntax = `Flags can be written as '--name=value' or '--name value', and boolean flags as
 --name, --name=true or --name=false. Every flag also works with one dash, as in
 the EPFL course. If the course uses a different name, it is listed second.
 ${showsVariables ? 'The environment variable for each flag is shown in brackets.\n' : ''}`;
