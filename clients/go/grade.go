@@ -42,7 +42,7 @@ type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 //
 // A program that fails to build or start counts as a failure, and so does an error from run for which
 // [Error.IsNodeFailure] is true. Grade returns any other error. If the server cannot identify the node in the
-// submission, the outcome is [OutcomeInvalid].
+// submission, or if an overloaded machine can explain a build or start timeout, the outcome is [OutcomeInvalid].
 func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*RunResult, error) {
 	network, err := StartNetwork(ctx, request)
 	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == ReasonProgramFailed {

@@ -1,9 +1,11 @@
 // Tests external programs as nodes in networks that are created through NetworkService.
 // test/testbed/server/access.test.ts covers the requests that the server rejects.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.js';
+import { MachineMonitor } from '../../src/testbed/checker/machine/machine-monitor.js';
 import { callError } from '../api/test-server.js';
 import { requires } from '../support/requires.js';
+import { IDLE_MACHINE } from '../support/submission-result.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { externalLineRequest, networkRequest, STDIO_NODE, startTestServer } from '../testbed/server/test-server.js';
 
@@ -67,4 +69,35 @@ test("a sandboxed stdio node cannot see the host's files or network interfaces",
     const { lines: printed } = await networks.listOutputLines({ network: name, node: 'n1' });
     expect(printed).toEqual([expect.stringMatching(seen)]);
   }
+});
+
+const LIMIT = { nanos: 100_000_000 };
+const HANGING_NODE = "sh -c 'sleep 60' {gossip} {name} {peers}";
+const FAILING_PROGRAMS = {
+  'start timeout': { node: HANGING_NODE, limits: { start: LIMIT } },
+  'build timeout': { node: HANGING_NODE, directory, build: ['sleep 60'], limits: { build: LIMIT } },
+  crash: { node: "sh -c 'exit 3' {gossip} {name} {peers}" },
+};
+
+test.each([
+  ['start timeout', 'a busy', true],
+  ['build timeout', 'a busy', true],
+  ['start timeout', 'an idle', false],
+  ['crash', 'a busy', false],
+] as const)('CreateNetwork marks a %s on %s machine as unclear: %s', async (failure, machine, isUnclear) => {
+  // Replace the load of the machine that runs this test.
+  const report = { ...IDLE_MACHINE, cpuSteal: machine === 'a busy' ? 0.9 : 0 };
+  const spies = [
+    vi.spyOn(MachineMonitor.prototype, 'report').mockReturnValue(report),
+    vi.spyOn(MachineMonitor.prototype, 'describeStalls').mockReturnValue(undefined),
+  ];
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+  const { networks } = await startServer();
+  const { reason, message, metadata } = await callError(
+    networks.createNetwork(externalLineRequest(FAILING_PROGRAMS[failure])),
+  );
+  expect(reason).toBe('PROGRAM_FAILED');
+  expect(['unclear' in metadata, message.includes('the machine was overloaded')]).toEqual([isUnclear, isUnclear]);
 });

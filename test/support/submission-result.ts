@@ -21,6 +21,8 @@ export const OVERLOADED_MACHINE: MachineReport = {
   overloadReasons: ['the testbed process stalled for 900 ms'],
 };
 
+export const IDLE_MACHINE: MachineReport = { ...OVERLOADED_MACHINE, timerLag: { max: 0 }, overloadReasons: [] };
+
 /** Returns a network run with the given outcome and no assertions. */
 export function gradedRun(outcome: Outcome): NetworkRun {
   const result = {

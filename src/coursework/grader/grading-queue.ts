@@ -388,8 +388,7 @@ export async function runMonitored<T>(
   const monitor = new MachineMonitor(limit);
   const checkMachine = (kind: FailureKind, cause?: unknown): void => {
     if (kind === undefined) return;
-    const reason =
-      monitor.describeStalls() ?? (kind === 'timeout' ? monitor.report(false).overloadReasons[0] : undefined);
+    const reason = kind === 'timeout' ? monitor.explainTimeout(limit) : monitor.describeStalls();
     if (reason !== undefined)
       throw new Error(`a program failed while the machine was overloaded (${reason}); ${OVERLOAD_ADVICE}`, { cause });
   };

@@ -17,7 +17,7 @@ import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/r
 import { MachineMonitor } from '../../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
 import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
-import { gradedRun, OVERLOADED_MACHINE, submissionResult } from '../../support/submission-result.js';
+import { gradedRun, IDLE_MACHINE, submissionResult } from '../../support/submission-result.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
 const candidate = (name: string, cachedResult?: SubmissionResult): QueuedSubmission => ({
@@ -142,7 +142,7 @@ test.each([
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => ++now);
   // Ignore the load of the machine that runs this test.
   const report = vi.spyOn(MachineMonitor.prototype, 'report');
-  report.mockReturnValue({ ...OVERLOADED_MACHINE, overloadReasons: [] });
+  report.mockReturnValue(IDLE_MACHINE);
   onTestFinished(() => {
     report.mockRestore();
     clock.mockRestore();

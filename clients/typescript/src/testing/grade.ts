@@ -27,7 +27,7 @@ export function submission(directory: string): DeepPartial<ExternalProgram> {
  *
  * A program that fails to build or start counts as a failure, as does an error for which
  * `PeersterError.isNodeFailure` is true. Any other error is rethrown. If the server cannot identify the node in the
- * submission, the outcome is INVALID.
+ * submission, or if an overloaded machine can explain a build or start timeout, the outcome is INVALID.
  *
  * @example
  * ```ts

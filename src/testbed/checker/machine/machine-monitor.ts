@@ -35,7 +35,7 @@ const MAX_COMMAND_CHARS = 200;
 
 /**
  * Monitors the machine's load and its UDP sockets for the lifetime of a network. Create it before the network starts.
- * The grader also uses it without a network, to monitor builds and workers.
+ * The grader and the network server also use it without a network, to monitor builds, startups and workers.
  */
 export class MachineMonitor {
   private readonly sockets = new SocketDropCounter((port) => this.ownerOf(port));
@@ -108,10 +108,15 @@ export class MachineMonitor {
   }
 
   /** Describes the stalls so far if they add up to enough time to explain a missed deadline. */
-  describeStalls(): string | undefined {
-    return canStallExplain(this.stalledMs, this.deadline)
+  describeStalls(deadline = this.deadline): string | undefined {
+    return canStallExplain(this.stalledMs, deadline)
       ? `it stalled for ${Math.round(this.stalledMs)} ms in total`
       : undefined;
+  }
+
+  /** Describes any overload so far that can explain why a program exceeded a time limit, given in milliseconds. */
+  explainTimeout(limit: number): string | undefined {
+    return this.describeStalls(limit) ?? findOverloadReasons(this.report(false), limit)[0];
   }
 
   /** Returns the total stall time in milliseconds, or undefined if the report shows another kind of overload too. */

@@ -73,16 +73,42 @@ function createNetwork(
     const policy = programPolicyForCall(call, networks.programs);
     const scenario = await runInTimeSlices(readScenario(request, memory, policy), slicingOptions(memory, signal));
     networks.checkEngine(scenario.engine);
-    await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
-    const hosted = await openHostedNetwork(networks, request, { scenario, memory }, { ...call, signal });
-    try {
-      await startNetwork(hosted, policy, signal);
-      return hosted;
-    } catch (error) {
-      await hosted.close();
-      throw error;
-    }
+    const programs = [...scenario.programs, ...scenario.nodes].flatMap(({ program }) => program ?? []);
+    await checkSandboxAvailable(programs);
+    return monitorStartup(programs, async () => {
+      const hosted = await openHostedNetwork(networks, request, { scenario, memory }, { ...call, signal });
+      try {
+        await startNetwork(hosted, policy, signal);
+        return hosted;
+      } catch (error) {
+        await hosted.close();
+        throw error;
+      }
+    });
   });
+}
+
+/**
+ * Calls `start`, which builds and starts the programs, and monitors the machine meanwhile. If overload can explain a
+ * timeout, the error gets the metadata key `unclear`, which the clients' grading functions report as INVALID.
+ */
+async function monitorStartup<T>(programs: readonly ExternalProgram[], start: () => Promise<T>): Promise<T> {
+  if (programs.length === 0) return start();
+  const shortestLimit = (step: 'build' | 'start') => Math.min(...programs.map(({ limits }) => limits[step]));
+  const { MachineMonitor } = await import('../../checker/machine/machine-monitor.js');
+  const monitor = new MachineMonitor(shortestLimit('start'));
+  monitor.start();
+  try {
+    return await start();
+  } catch (error) {
+    if (!(error instanceof PeersterError) || error.metadata['timedOut'] === undefined) throw error;
+    const reason = monitor.explainTimeout(shortestLimit(error.metadata['step'] === undefined ? 'start' : 'build'));
+    if (reason === undefined) throw error;
+    const unclear = `the machine was overloaded (${reason})`;
+    throw new PeersterError(error.code, `${unclear}: ${error.message}`, { ...error.metadata, unclear });
+  } finally {
+    monitor.stop();
+  }
 }
 
 /** Returns options that measure the heap after each slice, and refuse a plan as soon as it has too many entries. */

@@ -47,7 +47,7 @@ async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunRes
     except PeersterError as error:
         if error.reason != "PROGRAM_FAILED":
             raise
-        # The submission may be correct if the server could not identify its node.
+        # The submission may be correct if the server could not identify its node or the machine was overloaded.
         return RunResult(Outcome.INVALID if "unclear" in error.metadata else Outcome.FAIL, [error.message])
 
 
