@@ -18,6 +18,7 @@ export const OVERLOADED_MACHINE: MachineReport = {
   cpuStarvation: 0,
   busyProcesses: [],
   drops: { proxy: 0, nodes: {} },
+  unreadNodes: [],
   overloadReasons: ['the testbed process stalled for 900 ms'],
 };
 

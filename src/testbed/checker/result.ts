@@ -101,7 +101,7 @@ export interface RunObservations {
   /** Total length of the machine's stalls, in milliseconds. Undefined if the machine was overloaded in other ways. */
   readonly stalledMs?: number | undefined;
   readonly remark?: string | undefined;
-  /** Descriptions of overload caused by the nodes themselves, through flooding or busy-waiting. */
+  /** Descriptions of overload caused by the nodes themselves, through flooding, busy-waiting or unread sockets. */
   readonly overloads: readonly string[];
 }
 

@@ -125,6 +125,7 @@ export class RunMonitor {
       remark: this.options.course.remark,
       overloads: [
         ...[...floods].map(([node, count]) => `${nameOf(node)} sent ${count} packets in one second`),
+        ...(machine?.unreadNodes ?? []).map((node) => `${node} stopped reading its gossip socket`),
         ...describeBusyProcesses(machine?.busyProcesses ?? []),
       ],
     };

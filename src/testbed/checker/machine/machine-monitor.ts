@@ -2,8 +2,8 @@
 //
 // `MachineMonitor` samples timer lag, CPU contention and datagrams dropped by full socket buffers. When timers fire
 // late, the traffic checker discards its pending deadlines. A run that fails on an overloaded machine is reported as
-// INVALID instead of FAIL. Load that the nodes cause themselves, by flooding or busy-waiting, does not excuse a
-// failure.
+// INVALID instead of FAIL. Load that the nodes cause themselves, by flooding, busy-waiting or not reading their
+// sockets, does not excuse a failure.
 import { availableParallelism } from 'node:os';
 import { isRumor, type Packet } from '../../../core/protocol/packet.js';
 import { escapeInvisible } from '../../../node/logging/line-formatter.js';
@@ -29,6 +29,12 @@ const MAX_SAMPLES = 20_000;
 
 /** Timer lag up to this value is scheduling noise and does not count toward the total stall time, in milliseconds. */
 const MIN_STALL_MS = 100;
+
+/**
+ * Number of consecutive socket checks in which a node's receive queue must be nonempty and unchanged before the socket
+ * counts as unread. The checks take at least five seconds, not counting stalls of the machine.
+ */
+const MIN_UNREAD_CHECKS = 5;
 
 /** Maximum number of characters of a command line to include in a report. */
 const MAX_COMMAND_CHARS = 200;
@@ -72,7 +78,7 @@ export class MachineMonitor {
       if (late > MIN_STALL_MS) this.stalledMs += late;
       if (this.sampleCount % SAMPLES_PER_BENCHMARK === 0) addSample(this.slowdowns, measureSlowdown());
       this.cpuMonitor.readNext(performance.now());
-      if (this.sampleCount++ % SAMPLES_PER_SOCKET_CHECK === 0) this.sockets.sample();
+      if (this.sampleCount++ % SAMPLES_PER_SOCKET_CHECK === 0) this.sockets.sample(true);
       onSample(late > OVERLOAD_THRESHOLDS.late * this.deadline);
     });
   }
@@ -86,6 +92,7 @@ export class MachineMonitor {
     this.sockets.sample();
     const names = this.engine?.names ?? [];
     const nodes = Object.fromEntries([...this.sockets.nodes].map(([node, drops]) => [names[node] as string, drops]));
+    const unread = this.sockets.unread.filter((node) => this.engine?.state(node) === 'up');
     const { starvation, busyPids } = this.cpuMonitor.report();
     const [pressure, ticks] = [readCpuPressure(), readCpuTicks()];
     const machine = {
@@ -103,6 +110,7 @@ export class MachineMonitor {
       cpuStarvation: starvation,
       busyProcesses: busyPids.map(describeProcess),
       drops: { proxy: this.sockets.proxy, nodes },
+      unreadNodes: unread.map((node) => names[node] as string),
     };
     return { ...machine, overloadReasons: findOverloadReasons(machine, this.deadline, isFlooded) };
   }
@@ -161,8 +169,10 @@ export class SocketDropCounter {
   proxy = 0;
   /** Number of dropped datagrams, by node index. */
   readonly nodes = new Map<number, number>();
-  /** The drop counter of each socket in the previous sample, by inode. */
-  private readonly lastDrops = new Map<string, number>();
+  /** Indexes of the nodes that had stopped reading their sockets at the time of the latest sample. */
+  unread: readonly number[] = [];
+  /** The previous sample of each socket, by inode, with the number of periodic checks since its queue last changed. */
+  private readonly previous = new Map<string, SocketDrops & { readonly unchangedChecks: number }>();
 
   /**
    * @param ownerOf Returns the owner of a port, or undefined if the port does not belong to this network.
@@ -173,16 +183,23 @@ export class SocketDropCounter {
     private readonly sockets: () => readonly SocketDrops[] = readUdpSockets,
   ) {}
 
-  sample(): void {
-    for (const { port, inode, drops } of this.sockets()) {
+  /** @param isPeriodic Whether this is one of the periodic checks, which count toward `MIN_UNREAD_CHECKS`. */
+  sample(isPeriodic = false): void {
+    const unread: number[] = [];
+    for (const socket of this.sockets()) {
+      const { port, inode, drops, queuedBytes } = socket;
       const owner = this.ownerOf(port);
       if (owner === undefined) continue;
-      const before = this.lastDrops.get(inode) ?? 0;
-      this.lastDrops.set(inode, drops);
-      const lost = Math.max(0, drops - before);
+      const before = this.previous.get(inode);
+      const isUnchanged = queuedBytes > 0 && queuedBytes === before?.queuedBytes;
+      const unchangedChecks = isUnchanged ? before.unchangedChecks + Number(isPeriodic) : 0;
+      this.previous.set(inode, { ...socket, unchangedChecks });
+      const lost = Math.max(0, drops - (before?.drops ?? 0));
       if (owner === 'proxy') this.proxy += lost;
       else if (lost > 0) this.nodes.set(owner, (this.nodes.get(owner) ?? 0) + lost);
+      if (owner !== 'proxy' && drops > 0 && unchangedChecks >= MIN_UNREAD_CHECKS) unread.push(owner);
     }
+    this.unread = unread;
   }
 }
 
@@ -245,6 +262,8 @@ export interface MachineReport {
   readonly busyProcesses: readonly string[];
   /** Number of datagrams dropped because of full socket buffers, for the proxy and for each node by name. */
   readonly drops: { readonly proxy: number; readonly nodes: Readonly<Record<string, number>> };
+  /** Names of the running nodes whose socket buffers are full because the nodes have stopped reading them. */
+  readonly unreadNodes: readonly string[];
   /** Reasons why the machine was too overloaded to attribute a failure to a node. Empty if it was not overloaded. */
   readonly overloadReasons: readonly string[];
 }
@@ -324,12 +343,13 @@ export function findOverloadReasons(
   ];
 }
 
-function describeDrops({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloadReasons'>): string[] {
+/** Describes the dropped datagrams, except at nodes that would not have read the datagrams anyway. */
+function describeDrops({ drops: { proxy, nodes }, unreadNodes }: Omit<MachineReport, 'overloadReasons'>): string[] {
   return [
     ...(proxy > 0 ? [`the kernel dropped ${proxy} datagrams before the proxy could forward them`] : []),
-    ...Object.entries(nodes).map(
-      ([node, count]) => `the kernel dropped ${count} datagrams because the receive buffer of ${node} was full`,
-    ),
+    ...Object.entries(nodes)
+      .filter(([node]) => !unreadNodes.includes(node))
+      .map(([node, count]) => `the kernel dropped ${count} datagrams because the receive buffer of ${node} was full`),
   ];
 }
 
@@ -372,13 +392,15 @@ export class EventLoopLag {
   }
 }
 
-/** The drop counter of a UDP socket, as listed in /proc/net/udp. */
+/** The drop counter and the receive queue of a UDP socket, as listed in /proc/net/udp. */
 interface SocketDrops {
   readonly port: number;
   /** The inode, which identifies the socket even if its port is reused later. */
   readonly inode: string;
   /** Number of datagrams dropped because the socket's receive buffer was full. */
   readonly drops: number;
+  /** Kernel memory that the unread datagrams occupy, in bytes. */
+  readonly queuedBytes: number;
 }
 
 /** Cumulative CPU time since boot, in clock ticks. */
@@ -394,7 +416,8 @@ export function readUdpSockets(text = readProcFile('/proc/net/udp')): SocketDrop
     const columns = line.trim().split(/\s+/);
     const port = /:([0-9A-F]{4})$/.exec(columns[1] ?? '')?.[1];
     if (port === undefined || columns.length < 13) return [];
-    return [{ port: Number.parseInt(port, 16), inode: columns[9] as string, drops: Number(columns[12]) }];
+    const queuedBytes = Number.parseInt(columns[4]?.split(':')[1] ?? '', 16);
+    return [{ port: Number.parseInt(port, 16), inode: columns[9] as string, drops: Number(columns[12]), queuedBytes }];
   });
 }
 

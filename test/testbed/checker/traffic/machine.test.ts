@@ -22,15 +22,15 @@ import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { requires } from '../../../support/requires.js';
 
 const UDP = `   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode ref pointer drops
- 2143: 0100007F:1389 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 55501 2 0000000000000000 7
+ 2143: 0100007F:1389 00000000:0000 07 00000000:00000300 00:00000000 00000000     0        0 55501 2 0000000000000000 7
  2144: 00000000:14E9 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 55502 2 0000000000000000 0
 `;
 
 describe('system statistics in /proc', () => {
-  test('readUdpSockets returns the drop counter of every UDP socket', () => {
+  test('readUdpSockets returns the drop counter and the queue size of every UDP socket', () => {
     expect(readUdpSockets(UDP)).toEqual([
-      { port: 5001, inode: '55501', drops: 7 },
-      { port: 5353, inode: '55502', drops: 0 },
+      { port: 5001, inode: '55501', drops: 7, queuedBytes: 768 },
+      { port: 5353, inode: '55502', drops: 0, queuedBytes: 0 },
     ]);
     expect(readUdpSockets('')).toEqual([]);
   });
@@ -49,7 +49,7 @@ describe('system statistics in /proc', () => {
 });
 
 test('SocketDropCounter accumulates drops across reopened sockets and ignores sockets outside the network', () => {
-  const socket = (port: number, inode: string, drops: number) => ({ port, inode, drops });
+  const socket = (port: number, inode: string, drops: number) => ({ port, inode, drops, queuedBytes: 0 });
   let sockets = [socket(1, 'a', 0), socket(2, 'b', 0), socket(3, 'c', 50)];
   const owners = new Map<number, 'proxy' | number>([
     [1, 'proxy'],
@@ -68,6 +68,25 @@ test('SocketDropCounter accumulates drops across reopened sockets and ignores so
   expect([...watch.nodes]).toEqual([[7, 5]]);
 });
 
+test('SocketDropCounter reports a socket as unread only while its full queue stays unchanged', () => {
+  const findUnread = (queues: readonly number[], isPeriodic = true) => {
+    let queuedBytes = 0;
+    const watch = new SocketDropCounter(
+      () => 7,
+      () => [{ port: 1, inode: 'a', drops: 3, queuedBytes }],
+    );
+    for (queuedBytes of queues) watch.sample(isPeriodic);
+    return watch.unread;
+  };
+  const full = [900, 900, 900, 900, 900, 900];
+  expect(findUnread(full)).toEqual([7]);
+  expect(findUnread(full.slice(1))).toEqual([]);
+  expect(findUnread(full, false)).toEqual([]);
+  expect(findUnread([...full, 800])).toEqual([]);
+  expect(findUnread([900, 900, 900, 800, 900, 900, 900])).toEqual([]);
+  expect(findUnread(full.map(() => 0))).toEqual([]);
+});
+
 /** A report for a machine that is busy but not overloaded. */
 const HEALTHY = {
   cores: 2,
@@ -78,6 +97,7 @@ const HEALTHY = {
   cpuStarvation: 0.3,
   busyProcesses: [],
   drops: { proxy: 0, nodes: {} },
+  unreadNodes: [],
 };
 
 test('timer stalls, CPU slowdown, CPU steal time, CPU starvation and dropped datagrams each count as machine overload', () => {
@@ -99,6 +119,11 @@ test('timer stalls, CPU slowdown, CPU steal time, CPU starvation and dropped dat
     'the kernel dropped 2 datagrams before the proxy could forward them',
     'the kernel dropped 3 datagrams because the receive buffer of n1 was full',
   ]);
+});
+
+test('datagrams dropped at a node that has stopped reading its socket do not count as machine overload', () => {
+  const machine = { ...HEALTHY, drops: { proxy: 0, nodes: { n1: 3, n2: 4 } }, unreadNodes: ['n1'] };
+  expect(findOverloadReasons(machine, 1_000)).toEqual([expect.stringContaining('receive buffer of n2')]);
 });
 
 test('load caused by busy-waiting nodes does not count as overload, but starvation by other programs does', () => {
