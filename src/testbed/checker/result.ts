@@ -31,7 +31,8 @@ import type { DetectedViolation } from './traffic/checker-state.js';
  * - INVALID: a check failed while the machine was overloaded, or the only failed assertions were inconclusive.
  *
  * A program that crashes or processes a message twice causes FAIL even on an overloaded machine. So does
- * a missed deadline if the machine only stalled, and the stalls were too short to explain it.
+ * a missed deadline if the machine only stalled, and the stalls were too short to explain it. A run whose only failures
+ * are malformed datagrams is also FAIL on any machine.
  */
 export type Outcome = 'PASS' | 'FAIL' | 'INVALID';
 
@@ -108,6 +109,9 @@ export interface RunObservations {
 /** Maximum number of payload bytes shown for an evidence datagram. */
 const MAX_EVIDENCE_BYTES = 256;
 
+/** Requirements whose violation is evident from the bytes of one datagram, so machine load cannot cause it. */
+const ENCODING_REQUIREMENTS: ReadonlySet<TrafficRequirement> = new Set(['W2', 'W5', 'W12', 'W17', 'X9', 'I1']);
+
 /**
  * Determines the outcome of a run and collects the reasons for it.
  *
@@ -137,6 +141,7 @@ export function computeResult(
   const exceedsStalls = (missedMs = 0) => stalledMs !== undefined && !canStallExplain(stalledMs, missedMs);
   const isCertain =
     crashes.length > 0 ||
+    violations.filter(({ requirement }) => ENCODING_REQUIREMENTS.has(requirement)).length === reasons.length ||
     (failures.length > 0 && exceedsStalls(misses.failures)) ||
     assertionResults.some((result) => result.isCertain);
   const unexcused = assertionResults.filter(({ passed }, at) => !passed && exceedsStalls(misses.assertions?.[at]));

@@ -59,6 +59,14 @@ test('a stall excuses a failure only in proportion to the time that was missed',
   expect([timeoutOf(1_000), timeoutOf(10_000)]).toEqual(['INVALID', 'FAIL']);
 });
 
+test('overload does not excuse malformed datagrams, but still excuses the other failures of the run', () => {
+  const malformed: Violation = { ...VIOLATION, requirement: 'W5' };
+  const stalled = (...violations: Violation[]) => makeObservations(violations, ['the process stalled']);
+  expect(computeResult([PASSED], stalled(malformed)).outcome).toBe('FAIL');
+  expect(computeResult([FAILED], stalled(malformed)).outcome).toBe('INVALID');
+  expect(computeResult([PASSED], stalled(malformed, VIOLATION)).outcome).toBe('INVALID');
+});
+
 test('an inconclusive assertion makes the outcome INVALID unless another assertion fails', () => {
   const unknown = { ...FAILED, isInconclusive: true };
   expect(
