@@ -144,8 +144,8 @@ ${features}
 
 /**
  * Points for the features of the 2018 and 2019 courses, by homework: routing private messages (M1), route rumors (R2),
- * sharing (F2), downloading (F10), answering searches (Q2) and starting searches (Q4). Each requirement is the first
- * one that its check tests, so a node without the feature fails the requirement instead of leaving it untested.
+ * sharing (F2), downloading (F10), answering searches (Q2) and starting searches (Q4). An untested requirement earns
+ * its points, so each check must observe its feature before it can stop at the violation of another requirement.
  */
 const FEATURE_POINTS_YAML: Readonly<Record<number, string>> = {
   2: '\nrequirements: { M1: 15, R2: 5, F2: 10, F10: 20 }',

@@ -54,6 +54,9 @@ const serveBlocksCheck: Check = {
  * Requests a metafile or chunk, and verifies that the data in the reply matches the hash. The request is repeated until
  * the reply deadline because the node may still be indexing the file. An empty reply means that the node does not have
  * the block, so it counts as no reply.
+ *
+ * Wrong data violates F3, except in the request that tests F2. Otherwise, a node that never serves a valid metafile
+ * would leave F2 untested.
  */
 async function requestBlock(
   harness: Harness,
@@ -74,7 +77,10 @@ async function requestBlock(
     );
     if (reply === undefined) continue;
     if (!bytesEqual(new ChunkedFile(reply.data).hashes[0] ?? new Uint8Array(0), hash))
-      throw new ViolationError('F3', ['data that matches the requested hash', expectedPacket]);
+      throw new ViolationError(requirement === 'F2' ? 'F2' : 'F3', [
+        'data that matches the requested hash',
+        expectedPacket,
+      ]);
     return;
   }
   throw timingViolation(
@@ -208,18 +214,12 @@ const searchResponseCheck: Check = {
     Q2: 'A node must both answer and forward a matching search. The reply must contain the file name, metahash, 1-based chunk map and chunk count.',
     Q3: 'A node must decrement the search budget and split the remainder as evenly as possible among its other neighbors.',
     Q6: 'A node must drop a duplicate search request that arrives within 0.5 s.',
-    W7: 'A node must encode chunk maps as packed repeated fields.',
   },
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
     const [ann, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.announceRoute(ann, rumor('Ann', 1, 'hello from Ann'));
-    await harness.runClient({ file: 'reading-list.txt' });
-    const reply = await waitForReply(harness, ann);
-    checkPackedMaps(ann);
-    harness.markPassed('W7');
-    checkResult(reply, expectedReply(harness));
+    checkResult(await shareAndSearch(harness, ann), expectedReply(harness));
     await checkBudgets(harness, [b, c], ['2, 2']);
     harness.markPassed('Q2', 'Q3');
     await checkDuplicates(harness, ann, b);
@@ -228,11 +228,24 @@ const searchResponseCheck: Check = {
   },
 };
 
+/** Checks the encoding of a search reply. The check is separate so that a violation of W7 cannot hide one of Q2. */
+const chunkMapCheck: Check = {
+  requirements: { W7: 'A node must encode chunk maps as packed repeated fields.' },
+  needsSockets: true,
+  setup: { sharesFiles: true },
+  async run(harness) {
+    await shareAndSearch(harness, harness.peer(0));
+    checkPackedMaps(harness.peer(0));
+  },
+};
+
 /**
- * Searches for the shared file by its full name, because partial matches belong to Q1, and returns the reply. The node
+ * Shares a file, searches for it by its full name because partial matches belong to Q1, and returns the reply. The node
  * may still be indexing the file, so the request is repeated once after the duplicate window has passed.
  */
-async function waitForReply(harness: Harness, ann: ScriptedPeer): Promise<SearchReply> {
+async function shareAndSearch(harness: Harness, ann: ScriptedPeer): Promise<SearchReply> {
+  await harness.announceRoute(ann, rumor('Ann', 1, 'hello from Ann'));
+  await harness.runClient({ file: 'reading-list.txt' });
   ann.send(searchRequest('Ann', 5, ['reading-list.txt']));
   const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], SEARCH_RETRY_DELAY_MS);
   if (first !== undefined) return first;
@@ -462,6 +475,7 @@ export const FILE_CHECKS: readonly Check[] = [
   serveBlocksCheck,
   expandingRingCheck,
   searchResponseCheck,
+  chunkMapCheck,
   originBudgetCheck,
   searchOutputCheck,
   fullMatchCheck,

@@ -158,22 +158,43 @@ async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void
   }
 }
 
+/** Maximum number of requests in a series. Anti-entropy is too unlikely to pick the requesting peer this often. */
+const MAX_SERIES_LENGTH = 24;
+
+/**
+ * Yields a series of requests, each with the deadline for its Status reply, in milliseconds.
+ *
+ * An anti-entropy Status can be mistaken for a reply, especially if the machine stalls. The series therefore starts
+ * over with the first request until the node has sent more replies than anti-entropy can explain.
+ */
+function* createSeries<T>(harness: Harness, requests: readonly T[]): Generator<readonly [T, deadline: number]> {
+  const { reply, promptReply } = harness.deadlines;
+  const startedAt = harness.now;
+  for (let replies = 0; replies < MAX_SERIES_LENGTH; replies++) {
+    if (replies >= requests.length && replies > getMaxAntiEntropyStatuses(harness, startedAt)) return;
+    yield [requests[replies % requests.length] as T, replies === 0 ? reply : promptReply];
+  }
+}
+
+/** Returns the maximum number of Status packets that anti-entropy can have sent to one peer since the time `since`. */
+function getMaxAntiEntropyStatuses({ now, deadlines }: Harness, since: number): number {
+  return 1 + Math.ceil((now - since) / deadlines.profile.antiEntropy);
+}
+
 const acknowledgmentCheck: Check = {
   requirements: { G5: 'A node must acknowledge every rumor, including duplicates, by sending a Status to the sender.' },
   async run(harness) {
     const a = harness.peer(0);
-    const { reply, promptReply } = harness.deadlines;
     let highestId = 0;
     await tolerateSlowStart(harness, async () => {
-      // Send three new rumors, then six duplicates. An anti-entropy Status could be mistaken for one reply, but not for
-      // all nine.
+      // Send three new rumors, then six duplicates.
       const ids = [1, 2, 3, 2, 1, 3, 2, 1, 3].map((offset) => highestId + offset);
-      for (const [i, id] of ids.entries()) {
+      for (const [id, deadline] of createSeries(harness, ids)) {
         const mark = a.received.length;
         a.send(rumor('Ann', id, `text ${id}`));
         highestId = Math.max(highestId, id);
         const expected = ['a Status sent to the sender of the rumor', status([want('Ann', highestId + 1)])] as const;
-        await harness.expect('G5', expected, () => a.statuses(mark).length > 0, i === 0 ? reply : promptReply);
+        await harness.expect('G5', expected, () => a.statuses(mark).length > 0, deadline);
       }
     });
   },
@@ -220,18 +241,16 @@ const statusResponseCheck: Check = {
     G11: "A node must reply with its own Status if a peer has all of the node's rumors, plus others.",
   },
   async run(harness) {
-    // An anti-entropy Status could be mistaken for one prompt reply, but not for seven in a row.
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
-    const { reply, promptReply } = harness.deadlines;
     await tolerateSlowStart(harness, async () => {
-      for (const [i, peer] of peers.entries()) {
+      for (const [peer, deadline] of createSeries(harness, peers)) {
         const mark = peer.received.length;
         peer.send(status([want('Ann', 2)]));
         await harness.expect(
           'G11',
           ['an empty Status in response', status([])],
           () => peer.statuses(mark).length > 0,
-          i === 0 ? reply : promptReply,
+          deadline,
         );
         await harness.wait(STATUS_GAP_MS);
       }
@@ -260,8 +279,7 @@ const inSyncCheck: Check = {
     }
     await harness.wait(STATUS_GAP_MS);
     const answers = other.statuses(mark).filter((reply) => getNextId(reply, 'Ann') === 4).length;
-    const antiEntropyStatuses = 1 + Math.ceil((harness.now - startedAt) / harness.deadlines.profile.antiEntropy);
-    if (answers > antiEntropyStatuses)
+    if (answers > getMaxAntiEntropyStatuses(harness, startedAt))
       throw new ViolationError(
         'G14',
         'no reply to a Status from a peer that is in sync',
