@@ -5,5 +5,5 @@ lint:
   ignore: [google, grpc]
 breaking:
   use: [FILE]
-  ignore_unstable_packages: true # peerster.v1alpha
-  ignore: [google, grpc]
+  # The option ignore_unstable_packages would also accept a file that moves from peerster.v1 to an unstable package.
+  ignore: [google, grpc, peerster/v1alpha]

@@ -46,6 +46,11 @@ describe('breaking change check', () => {
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining('from "added" to "renamed"') });
   });
 
+  test('the breaking change check rejects a file that moves to an unstable package', () => {
+    replaceInProto('v1/gossip.proto', 'package peerster.v1;', 'package peerster.v1beta;');
+    expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining('package changed') });
+  });
+
   test('the breaking change check fails if the baseline is missing', () => {
     rmSync(join(directory, BASELINE));
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining(`${BASELINE} is missing`) });
