@@ -3,7 +3,7 @@
 //   peerster.cjs                     launcher
 //   peerster-HASH.cjs                bundle
 //   *.cjs.map                        source maps
-//   peerster-HASH.cjs.VERSION.cache  V8 code cache for one Node.js version
+//   peerster-HASH.cjs.RUNTIME.cache  V8 code cache for one Node.js version, operating system and architecture
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -32,6 +32,7 @@ export async function buildProgram(dist, options) {
   const bundleName = `peerster-${createHash('sha256').update(bundle.code).digest('hex').slice(0, 12)}.cjs`;
   const launcher = await compile('src/cli/launch/launcher.ts', dist, {
     ...options,
+    target: 'node12', // An outdated Node.js must be able to parse the launcher in order to report its version.
     banner: { js: '#!/usr/bin/env node' },
     define: { ...options.define, PEERSTER_BUNDLE: JSON.stringify(bundleName) },
   });

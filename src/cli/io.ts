@@ -5,6 +5,8 @@
 // and any other error with status 1 (see main.ts).
 
 import { closeSync, fstatSync, writeFileSync, writeSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type * as tty from 'node:tty';
 import type { Command as Parser } from 'commander';
 import { PeersterError } from '../core/protocol/errors.js';
 import { setBlocking } from '../node/logging/line-writer.js';
@@ -189,7 +191,8 @@ function isDevice(fd: number): boolean {
 
 /** Reports whether a file descriptor is a live terminal. node:tty is loaded on demand to keep startup fast. */
 function isTerminal(fd: number): boolean {
-  return process.getBuiltinModule('node:tty').isatty(fd);
+  // Node.js 21 and 22.0 to 22.2 do not have process.getBuiltinModule.
+  return (createRequire(process.execPath)('node:tty') as typeof tty).isatty(fd);
 }
 
 let hasTerminal: boolean | undefined;

@@ -13,10 +13,11 @@ export interface LoadedBundle {
 
 /**
  * Returns the path of a bundle's code cache. The file name includes the Node.js version. Two Node.js versions can share
- * a V8 version, and V8 crashes if one of them loads a cache that the other created.
+ * a V8 version, and V8 crashes if one of them loads a cache that the other created. The name also includes
+ * the platform, because the packages carry the cache to other machines and a cache is not portable.
  */
 export function codeCachePath(bundlePath: string): string {
-  return `${bundlePath}.${process.version}.cache`;
+  return `${bundlePath}.${process.version}-${process.platform}-${process.arch}.cache`;
 }
 
 /** Evaluates the bundle as a CommonJS module. If there is no matching code cache, loading still works but is slower. */

@@ -1,4 +1,5 @@
 // Entry point of the built program, dist/peerster.cjs. See docs/design/start-up.md.
+import './check-node-version.js';
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
