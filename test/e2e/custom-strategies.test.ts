@@ -1,10 +1,13 @@
 // Tests custom dissemination strategies in standalone nodes and in the engines that use real sockets.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { ROOT } from '../architecture/sources.js';
+import { copyProgram } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestDirectory } from '../support/test-directory.js';
+import { makeTestDirectory, newDirectory } from '../support/test-directory.js';
 import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -107,4 +110,14 @@ export default (node) => ({ onRumor: (rumor) => void [...node.peers].slice(0, fa
   expect(reported).toEqual({ module: join(directory, 'my-strategy.ts'), parameters: {} });
   expect(provenance.files.map(({ path }) => path).slice(1)).toEqual(['./my-strategy.ts', 'helper.ts']);
   expect(provenance.files[1]?.text).toBe(strategy);
+});
+
+test('a program without esbuild explains how to install it in the home directory, and then uses that copy', () => {
+  const [home, file] = [newDirectory(), writeNetwork('export default () => ({ onRumor() {} });')];
+  const argv = [copyProgram(newDirectory()), 'network', 'run', file];
+  const run = () => spawnSync(process.execPath, argv, { env: { HOME: home }, encoding: 'utf8' });
+  expect(run().stderr).toContain(`npm install --prefix "${home}/.cache/peerster/esbuild"`);
+  mkdirSync(join(home, '.cache/peerster/esbuild'), { recursive: true });
+  symlinkSync(`${ROOT}node_modules`, join(home, '.cache/peerster/esbuild/node_modules'));
+  expect(run()).toMatchObject({ status: 0 });
 });
