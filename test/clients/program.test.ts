@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Program } from '../../clients/typescript/src/testing/program.js';
+import { newDirectory } from '../support/test-directory.js';
 
 const removal = vi.hoisted(() => ({ fails: false }));
 vi.mock('node:fs', async (load) => {
@@ -33,4 +34,13 @@ test('stopping a program removes its directory and ignores a failed removal', as
   await program.stop(); // Must neither throw nor cause an unhandled rejection.
   await new Promise((resolve) => setImmediate(resolve));
   expect(program.output).toEqual([]);
+});
+
+test('runs a PEERSTER_PROGRAM that is an executable instead of a script', async () => {
+  const executable = join(newDirectory(), 'peerster');
+  writeFileSync(executable, `#!/bin/sh\necho '{"ready":true,"name":"'$1'"}'; read -r line\n`, { mode: 0o700 });
+  vi.stubEnv('PEERSTER_PROGRAM', executable);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await using program = new Program(['alice']);
+  expect(await program.ready()).toMatchObject({ name: 'alice' });
 });

@@ -67,6 +67,25 @@ def test_unusable_node_js_is_reported_unless_the_extra_is_installed(
     assert find_program(str(program)) == [str(extra / "bin/node"), str(program)]
 
 
+def test_first_supported_node_js_on_the_path_is_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for directory, version in [("old", "v18.19.0"), ("new", "v22.12.0")]:
+        (tmp_path / directory).mkdir()
+        (tmp_path / directory / "node").write_text(f"#!/bin/sh\necho {version}\n")
+        (tmp_path / directory / "node").chmod(0o700)
+    (tmp_path / "peerster.cjs").touch()
+    (tmp_path / "link").symlink_to("peerster.cjs")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", "old:new")
+    assert find_program("link") == [str(tmp_path / "new/node"), str(tmp_path / "link")]
+
+
+@pytest.mark.parametrize("name", [".", "text"])
+def test_program_that_is_not_executable_is_reported(name: str, tmp_path: Path) -> None:
+    (tmp_path / "text").touch()
+    with pytest.raises(PeersterError, match="is not an executable file: correct the program path"):
+        Node.start(program_path=str(tmp_path / name))
+
+
 def test_process_is_killed_without_posix_calls_on_windows(monkeypatch: pytest.MonkeyPatch) -> None:
     process = Process(["sh", "-c", READY])
     process.wait_until_ready()

@@ -42,20 +42,22 @@ def find_program(path_option: str | None = None) -> list[str]:
     """
     named = path_option or os.environ.get("PEERSTER_PROGRAM")
     path = Path(named).absolute() if named else find_bundle()
-    if path is not None and path.exists():
+    # The command that npm installs is a symbolic link to peerster.cjs.
+    if path is not None and path.is_file() and ".cjs" in (path.suffix, path.resolve().suffix):
         try:
-            return [find_node(), str(path)] if path.suffix == ".cjs" else [str(path)]
+            return [find_node(), str(path)]
         except NodeNotFoundError as error:
             raise PeersterError(grpc.StatusCode.UNAVAILABLE, str(error), "NOT_STARTED") from None
-    found = shutil.which(named or "peerster")
+    found = (path and shutil.which(str(path))) or shutil.which(named or "peerster")
     if found is None:
+        problem = "is not an executable file" if path is not None and path.exists() else "does not exist"
         message = (
-            f"{named} does not exist: correct the program path (see PEERSTER_PROGRAM), or unset it to use the default"
+            f"{named} {problem}: correct the program path (see PEERSTER_PROGRAM), or unset it to use the default"
             if named
             else f"cannot find the peerster program: {INSTALL_HINT}"
         )
         raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
-    return [found]
+    return [os.path.abspath(found)]
 
 
 def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:

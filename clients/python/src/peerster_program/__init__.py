@@ -32,13 +32,15 @@ def find_bundle() -> Path | None:
 
 
 def find_node() -> str:
-    """Returns Node.js from the PATH if its version is supported, and otherwise Node.js from the ``node`` extra.
+    """Returns the absolute path of the first supported Node.js on the PATH, or else of Node.js from the ``node`` extra.
 
     Raises:
-        NodeNotFoundError: Neither is usable. The message explains how to install Node.js.
+        NodeNotFoundError: None is usable. The message explains how to install Node.js.
     """
     problems = []
-    for node in filter(None, [shutil.which("node"), _find_node_extra()]):
+    on_path = [shutil.which("node", path=directory) for directory in os.get_exec_path()]
+    # A relative path would not be valid in the working directory of a node.
+    for node in dict.fromkeys(os.path.abspath(path) for path in [*on_path, _find_node_extra()] if path):
         version = _read_version(node)
         if version >= MIN_NODE_VERSION:
             return node

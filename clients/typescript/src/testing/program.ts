@@ -4,7 +4,7 @@
 // handles are unreferenced, so it does not keep this process alive either.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -133,9 +133,12 @@ export class Program implements AsyncDisposable {
   }
 
   private spawn(argv: readonly string[]): Run {
+    const program = findProgram();
+    // PEERSTER_PROGRAM can also name an executable, such as the command that pip installs.
+    const isScript = /\.[cm]?js$/.test(realpathSync(program));
     // Start the child in its own process group so that Ctrl-C does not reach it. The test runner can then shut it down
     // cleanly.
-    const child = spawn(process.execPath, [findProgram(), ...argv], {
+    const child = spawn(isScript ? process.execPath : program, isScript ? [program, ...argv] : argv, {
       env: this.env,
       cwd: this.cwd,
       stdio: ['pipe', 'pipe', 'pipe'],
