@@ -9,10 +9,12 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 
 from gossipnode import PrivateMessage, RumorMessage
+from gossipnode._sockets import SocketHost
 from gossipnode.packets import decode_packet, encode_packet
 
 ROOT = Path(__file__).parents[3]
@@ -194,3 +196,14 @@ def test_client_prints_why_a_command_failed(node: subprocess.Popen[str], program
     node.wait()
     alone = subprocess.run(client, capture_output=True, text=True, timeout=60)
     assert (alone.returncode, alone.stderr) == (1, f"No node is listening on -UIPort={ports[0]}.\n")
+
+
+def test_connection_reset_on_windows_does_not_stop_a_node() -> None:
+    opened, node = Mock(), Mock()
+    opened.getsockname.return_value = ("127.0.0.1", 1)
+    opened.recvfrom.side_effect = ConnectionResetError
+    with patch("socket.socket", return_value=opened):
+        host = SocketHost("127.0.0.1:1", 2)
+    host._receive_datagram(node)
+    host._receive_command(node)
+    assert node.mock_calls == []

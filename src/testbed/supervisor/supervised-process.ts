@@ -58,7 +58,9 @@ export class SupervisedProcess {
     this.pipes?.onStarted(this.child.pid);
     for (const stream of [this.child.stdout, this.child.stderr]) if (stream !== null) this.readOutput(stream);
     const watching = this.watchUsage();
-    this.child.once('error', (error) => this.end(explainStartFailure(launch) ?? error.message, undefined));
+    this.child.once('error', (error) =>
+      this.end(explainMissingShell(program) ?? explainStartFailure(launch) ?? error.message, undefined),
+    );
     this.child.once('exit', (code, signal) => {
       clearInterval(watching);
       const exitSignal = signal ?? (launch.sandbox === undefined ? undefined : signalOf(code));
@@ -219,6 +221,12 @@ function sendSignal(pid: number, signal: NodeJS.Signals): void {
 function describeEnd(status: number | null, signal: string | undefined): string {
   if (signal === 'SIGXFSZ') return 'exceeded the file size limit';
   return signal === undefined ? `exit status ${status}` : `killed by ${signal}`;
+}
+
+/** Explains why a command that runs in a shell, such as a build command, cannot start on Windows. */
+function explainMissingShell(program: string | undefined): string | undefined {
+  if (process.platform !== 'win32' || program !== '/bin/sh') return undefined;
+  return 'building and running external programs requires a POSIX shell, which Windows does not have; use WSL 2';
 }
 
 /**

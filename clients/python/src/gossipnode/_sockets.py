@@ -56,12 +56,18 @@ class SocketHost(Host):
         return max(0, self._deadlines[0][0] - self.now) if self._deadlines else None
 
     def _receive_datagram(self, node: Node) -> None:
-        datagram, (ip, port) = self._gossip.recvfrom(65536)
+        try:
+            datagram, (ip, port) = self._gossip.recvfrom(65536)
+        except ConnectionResetError:
+            return  # Windows reports here that an earlier datagram was sent to a closed port.
         node.receive(datagram, f"{ip}:{port}")
 
     def _receive_command(self, node: Node) -> None:
         """Handles a client command. The reply is empty on success and contains the error message otherwise."""
-        content, client = self._ui.recvfrom(65536)
+        try:
+            content, client = self._ui.recvfrom(65536)
+        except ConnectionResetError:
+            return  # On Windows, an earlier client exited before the reply arrived.
         reason = ""
         try:
             node.handle_command(decode(Command, content))
