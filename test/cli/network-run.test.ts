@@ -370,3 +370,8 @@ describe('peerster network check', () => {
     expect(io.stdout).toMatch(/check\.yaml: 8 nodes, emulated; 0 timeline entries, 3 assertions\n$/);
   });
 });
+
+test('a network file that uses "kill" gets the suggestion "crash"', async () => {
+  const path = file('kill.yaml', 'nodes: 2\ntopology: line\ntimeline: [{ at: 1s, kill: n1 }]\n');
+  expect((await network('check', path)).io.stderr).toContain('did you mean "crash"?');
+});

@@ -82,7 +82,8 @@ export const SIGNATURES_KEY_REMOVED =
 
 export function unknownKeyMessage(name: string, names: readonly string[], title: string): string {
   if (name === 'signatures') return SIGNATURES_KEY_REMOVED;
-  const near = suggestSpelling(name, names);
+  // The client libraries call a crash `kill`.
+  const near = name === 'kill' && names.includes('crash') ? 'crash' : suggestSpelling(name, names);
   return `unknown key "${abbreviate(name)}" in ${title}; ${near === undefined ? `valid keys: ${names.join(', ')}` : `did you mean "${near}"?`}`;
 }
 
