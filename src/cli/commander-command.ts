@@ -68,7 +68,7 @@ function configure(parser: Parser, io: Io): void {
     outputError: (text, write) => write(formatError(parser, text)),
   });
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
-  allowNegativeArguments(parser);
+  if (parser.commands.length === 0) allowDashArguments(parser);
   allowOneOrTwoDashes(parser);
   const showsVariables = (title: string): boolean =>
     parser.options.some(
@@ -146,17 +146,24 @@ export function findOption({ options }: Parser, word: string): Option | undefine
 }
 
 /**
- * Makes the parser treat a word such as `-5%` as an argument, so that the command can report the valid range. By
- * default, commander does this only for plain numbers such as `-5`. No option name starts with a digit.
+ * Makes the parser treat words such as `-5%` and `- buy milk` as arguments. No option name starts with a digit or
+ * contains a space. By default, commander does this only for plain numbers such as `-5`.
  */
-function allowNegativeArguments(parser: Parser): void {
+function allowDashArguments(parser: Parser): void {
   const parseOptions = parser.parseOptions.bind(parser);
   parser.parseOptions = (argv) => {
-    const { operands, unknown } = parseOptions(argv);
-    const isValue = parser.commands.length === 0 && /^-[\d.]/.test(unknown[0] ?? '');
-    return isValue
-      ? { operands: [...operands, ...unknown.slice(0, 1)], unknown: unknown.slice(1) }
-      : { operands, unknown };
+    for (let i = 0; i < argv.length && argv[i] !== '--'; i++) {
+      const word = argv[i] as string;
+      if (findOption(parser, word)?.required === true) i++;
+      else if (/^-([\d.]|[^=]*\s)/.test(word)) {
+        const [before, after] = [parseOptions(argv.slice(0, i)), parser.parseOptions(argv.slice(i + 1))];
+        return {
+          operands: [...before.operands, word, ...after.operands],
+          unknown: [...before.unknown, ...after.unknown],
+        };
+      }
+    }
+    return parseOptions(argv);
   };
 }
 
@@ -218,7 +225,8 @@ function readEnvironment(command: Parser, { env }: Io): void {
  * whenever the variable exists, even if the value is "false".
  */
 function parseValue(option: Option, variable: string, text: string): unknown {
-  if (option.variadic) return text.split(/[\s,]+/).filter((value) => value !== '');
+  if (option.variadic)
+    return text.split(/[\s,]+/).flatMap((value) => (value === '' ? [] : parseArgument(option, variable, value)));
   const value = option.required ? parseArgument(option, variable, text) : parseBoolean(text);
   if (value === undefined) throw new UsageError(`invalid ${variable} value "${text}": must be true or false`);
   return value;
@@ -255,8 +263,15 @@ function formatError(parser: Parser, text: string): string {
     .replace(/^option '(?:-\w, )?(--[\w-]+)[^']*' argument '(.*?)' is invalid\. /s, 'invalid $1 value "$2": ')
     .replace(/^command-argument value '(.*?)' is invalid for argument '([^']*)'\. /s, 'invalid <$2> value "$1": ')
     .replace(/: Allowed choices are (.*)\.$/, ': must be one of $1')
+    .replace(/^unknown option '.*'$/, (error) => `${error}${formatDashHint(parser)}`)
     .replace(/^too many arguments.* Expected 0 arguments .*/, () => formatUnexpectedArgument(parser));
   return `${fullName(parser)}: ${escapeUnprintable(line.replaceAll('\n', ' '))}\n`;
+}
+
+/** Returns the hint for an unknown option that may be part of a message text or of another program's command line. */
+function formatDashHint({ registeredArguments }: Parser): string {
+  const name = registeredArguments[0]?.name() ?? '';
+  return /^(text|command)$/.test(name) ? `; if it belongs to the ${name}, put -- before the ${name}` : '';
 }
 
 /** Formats the error for a command that takes no arguments, suggesting `--address` if the argument is an address. */

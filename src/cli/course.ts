@@ -30,6 +30,21 @@ The course's integration tests run the program at PEER_BIN_PATH with the argumen
 
 See docs/guides/epfl-course-2021.md for details.`;
 
+/** An option with a kebab-case name. The course's spelling, which has no hyphens, is an alias and names the value. */
+class CourseOption extends Option {
+  constructor(flags: string, description: string) {
+    super(flags, description);
+    const alias = `--${this.attributeName()}`;
+    if (alias === this.long) return;
+    this.short = alias;
+    this.description = `${description} (alias: ${alias})`;
+  }
+
+  override attributeName(): string {
+    return this.name().replaceAll('-', '');
+  }
+}
+
 /** The `peerster course` command. */
 export const courseCommand = commanderCommand((io: Io) =>
   new Parser('peerster course')
@@ -39,11 +54,11 @@ export const courseCommand = commanderCommand((io: Io) =>
     .addCommand(
       new Parser('start')
         .description('Start a node and run it until interrupted.')
-        .option('--nodeaddr <address>', 'UDP address to listen on', '127.0.0.1:0')
-        .option('--proxyaddr <address>', 'address of the HTTP control API', '127.0.0.1:0')
+        .addOption(new CourseOption('--node-addr <address>', 'UDP address to listen on').default('127.0.0.1:0'))
+        .addOption(new CourseOption('--proxy-addr <address>', 'address of the HTTP control API').default('127.0.0.1:0'))
         .addOption(
           durationOption(
-            '--antientropy',
+            '--anti-entropy',
             'interval between Status messages to a random neighbor; 0 disables anti-entropy',
             '0s',
           ),
@@ -57,28 +72,46 @@ export const courseCommand = commanderCommand((io: Io) =>
         )
         .addOption(
           durationOption(
-            '--acktimeout',
+            '--ack-timeout',
             'time to wait for an acknowledgment before sending a rumor to another neighbor',
             '3s',
           ),
         )
-        .option(
-          '--continuemongering <probability>',
-          'probability of forwarding a rumor to another neighbor after a Status shows that the previous neighbor is in sync',
-          parseFraction,
-          0.5,
+        .addOption(
+          new CourseOption(
+            '--continue-mongering <probability>',
+            'probability of forwarding a rumor to another neighbor after a Status shows that the previous neighbor is in sync',
+          )
+            .argParser(parseFraction)
+            .default(0.5),
         )
-        .option('--storagefolder <dir>', 'directory in which to store file chunks and names (default: in memory)')
-        .option('--chunksize <bytes>', 'size of a file chunk, in bytes', integerParser(1, 48_000), 8_192)
-        .addOption(durationOption('--backoffinitial', 'time to wait before the first retry of a chunk request', '2s'))
-        .option(
-          '--backofffactor <number>',
-          'factor by which the wait increases after each retry',
-          integerParser(1, 100),
-          2,
+        .addOption(
+          new CourseOption(
+            '--storage-folder <dir>',
+            'directory in which to store file chunks and names (default: in memory)',
+          ),
         )
-        .option('--backoffretry <number>', 'maximum number of retries for a chunk request', integerParser(0, 100), 5)
-        .option('--uiport <port>', "port for the node's web UI and gRPC API (default: none)", integerParser(0, 65_535))
+        .addOption(
+          new CourseOption('--chunk-size <bytes>', 'size of a file chunk, in bytes')
+            .argParser(integerParser(1, 48_000))
+            .default(8_192),
+        )
+        .addOption(durationOption('--backoff-initial', 'time to wait before the first retry of a chunk request', '2s'))
+        .addOption(
+          new CourseOption('--backoff-factor <number>', 'factor by which the wait increases after each retry')
+            .argParser(integerParser(1, 100))
+            .default(2),
+        )
+        .addOption(
+          new CourseOption('--backoff-retry <number>', 'maximum number of retries for a chunk request')
+            .argParser(integerParser(0, 100))
+            .default(5),
+        )
+        .addOption(
+          new CourseOption('--ui-port <port>', "port for the node's web UI and gRPC API (default: none)").argParser(
+            integerParser(0, 65_535),
+          ),
+        )
         .addOption(new Option('--totalpeers <number>').hideHelp())
         .addOption(new Option('--paxosid <number>').hideHelp())
         .addOption(new Option('--paxosproposerretry <duration>').hideHelp())
@@ -97,7 +130,7 @@ function durationOption(flag: string, description: string, value: string): Optio
       throw new InvalidArgumentError((error as Error).message);
     }
   };
-  return new Option(`${flag} <duration>`, description).default(parse(value), value).argParser(parse);
+  return new CourseOption(`${flag} <duration>`, description).default(parse(value), value).argParser(parse);
 }
 
 interface StartFlags extends Course2021NodeOptions {
@@ -120,7 +153,7 @@ async function start(flags: StartFlags, io: Io, limits: LimitMonitor): Promise<v
     const bound = await openPort(http, host, port).catch((error: unknown) => {
       throw new PeersterError(
         'INVALID_ADDRESS',
-        `cannot serve HTTP on ${flags.proxyaddr}: ${describeBindError(error, '--proxyaddr')}`,
+        `cannot serve HTTP on ${flags.proxyaddr}: ${describeBindError(error, '--proxy-addr')}`,
       );
     });
     const proxy = formatAddress({ host, port: bound });
@@ -139,7 +172,7 @@ async function start(flags: StartFlags, io: Io, limits: LimitMonitor): Promise<v
 }
 
 const NO_FILES_MESSAGE =
-  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/guides/epfl-course-2021.md';
+  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxy-addr; see docs/guides/epfl-course-2021.md';
 
 /**
  * Serves the gRPC API and the web UI, and returns the URL of the web UI. The server code is loaded on demand because
@@ -154,7 +187,7 @@ async function serveWebUi({ core }: Course2021Node, port: number, limits: LimitM
   const server = await serveNode(core, {
     ...options,
     limits,
-    labels: { ...UI_PORT_LABELS, port: 'web UI', portFlag: '--uiport' },
+    labels: { ...UI_PORT_LABELS, port: 'web UI', portFlag: '--ui-port' },
   });
   core.info.uiAddress = server.address;
   return (await serveWeb(server, { page: findWebUiFile(), port: server.port })).url;

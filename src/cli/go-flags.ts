@@ -107,9 +107,12 @@ export function parseFlags(
 }
 
 function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undefined>>): readonly string[] {
-  const variable = envVarForFlag(flag);
-  const value = readEnvVar(env, variable);
-  return value === undefined ? [] : [checkValue(flag, value, variable)];
+  // Like the flag itself, the variable can be spelled after the alias or after the name.
+  for (const variable of [envVarForFlag(flag), envVarForFlag({ ...flag, alias: flag.name })]) {
+    const value = readEnvVar(env, variable);
+    if (value !== undefined) return [checkValue(flag, value, variable)];
+  }
+  return [];
 }
 
 /**

@@ -3,6 +3,8 @@
 import { Command as Parser } from 'commander';
 import { expect, test } from 'vitest';
 import { addressOption, commanderCommand } from '../../src/cli/commander-command.js';
+import { main } from '../../src/cli/main.js';
+import { clusterOptions } from '../../src/cli/network/options.js';
 import { FakeIo, run } from './fake-io.js';
 
 /** Runs a command that has one subcommand, and returns the options and arguments that the subcommand received. */
@@ -41,6 +43,9 @@ test.for([
   ['sub -text -all', { text: '-all' }],
   ['sub --text -help', { text: '-help' }],
   ['sub -5 -all', { words: ['-5'], all: true }],
+  ['sub a -5% b -1s -text -2x c', { words: ['a', '-5%', 'b', '-1s', 'c'], text: '-2x' }],
+  ['sub -\tmilk -all -all\tdone', { words: ['-\tmilk', '-all\tdone'], all: true }],
+  ['sub -text=a\tb', { words: [], text: 'a\tb' }],
   ['sub all address', { words: ['all', 'address'] }],
   ['sub -all -- -text -address -help', { all: true, words: ['-text', '-address', '-help'] }],
 ] as const)('parses "%s"', async ([line, expected]) => {
@@ -66,4 +71,37 @@ test.for(['members', 'network', 'network run', 'tls'])('"peerster %s -help" prin
 test('reports a misspelled one-dash option instead of reading it as -a with a value', async () => {
   const { status, io } = await run('members', '-addresses', '1');
   expect([status, io.stderr]).toEqual([2, expect.stringMatching(/unknown option.*--address/)]);
+});
+
+test('explains how to send a text that looks like an option', async () => {
+  const { status, io } = await run('send', '-xyz');
+  expect([status, io.stderr]).toEqual([2, expect.stringContaining('put -- before the text')]);
+});
+
+test('validates each value in the environment variable of a list option', async () => {
+  const io = new FakeIo({ PEERSTER_MEMBERS_STATE: 'alive,dead' });
+  expect(await main(['members', '--address', '1'], io)).toBe(2);
+  expect(io.stderr).toContain('invalid PEERSTER_MEMBERS_STATE value "dead"');
+});
+
+test.for(['--ack-timeout', '-ack-timeout', '--acktimeout', '-acktimeout'])(
+  '"peerster course start" accepts %s',
+  async (option) => {
+    const { io } = await run('course', 'start', option, 'soon');
+    expect(io.stderr).toContain('invalid --ack-timeout value "soon"');
+  },
+);
+
+test('the help of "peerster course start" lists the course\'s spellings as aliases', async () => {
+  expect((await run('course', 'start', '--help')).io.stdout).toMatch(/--node-addr <address>[^<]*alias:\s+--nodeaddr/);
+});
+
+test('a repeated --join adds seeds, as it does for a node', () => {
+  const parser = new Parser();
+  for (const option of clusterOptions()) parser.addOption(option);
+  expect(parser.parse(['--join', 'n1,n2', '--join', 'n3'], { from: 'user' }).opts()['join']).toEqual([
+    'n1',
+    'n2',
+    'n3',
+  ]);
 });

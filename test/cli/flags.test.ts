@@ -87,6 +87,11 @@ describe('parseFlags', () => {
     expect(parse(['-set=b=2'], env).getAll('set')).toEqual(['b=2']);
   });
 
+  test('parseFlags reads a variable that is spelled after the name, unless it is a Kubernetes service link', () => {
+    expect(parse([], { PEERSTER_UI_PORT: '8' }).get('ui-port')).toBe('8');
+    expect(parse([], { PEERSTER_UI_PORT: 'tcp://10.0.0.7:8' }).get('ui-port')).toBe('10000');
+  });
+
   test.each([
     [['-nonsense=1'], /unknown flag -nonsense/],
     [['-uiport=1'], /did you mean --ui-port\?/],
@@ -381,6 +386,11 @@ describe('the cluster flags of peerster node', () => {
   test('treats each tag flag as one tag, and rejects a key with two values in the variable', () => {
     expect(parseNode('-join=a:1 -tag=dn=cn=x,ou=y -tag=a=1 -tag=a=1').tags).toEqual({ dn: 'cn=x,ou=y', a: '1' });
     expect(() => parseNode('-join=a:1', { PEERSTER_TAG: 'a=1,a=2' })).toThrow('tag "a" has two values');
+  });
+
+  test('collects repeated peers and public URLs', () => {
+    expect(read('--peers=a:1,b:2', '-peers', 'c:3').peers).toEqual(['a:1', 'b:2', 'c:3']);
+    expect(read('--public-url=https://a.example', '--public-url=https://b.example').origins).toHaveLength(2);
   });
 
   test('collects repeated seeds and tags from flags and variables', () => {

@@ -55,7 +55,8 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'peers',
       placeholder: 'IP:PORT,…',
-      description: 'comma-separated list of initial peers; a host name stands for all of its addresses',
+      description:
+        'comma-separated list of initial peers; can be repeated; a host name stands for all of its addresses',
     },
   ],
   'Cluster flags': [
@@ -365,7 +366,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
   const metrics = values.get('metrics') ?? '';
   const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
   checkStorageFlags(values);
-  const peers = splitAddresses([values.get('peers') ?? '']);
+  const peers = splitAddresses(values.getAll('peers'));
   const requested = {
     cluster: values.get('cluster') || undefined,
     join: splitAddresses(values.getAll('join')).map((address) => address.trim()),
@@ -399,9 +400,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     retention: parseRetention(values.get('retention-size'), values.get('retention-age')),
     ui: parseUi(values),
     guiPort: parseOptionalNumber('gui-port', values, 65_535),
-    origins: withUsageErrors(() =>
-      parseOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
-    ),
+    origins: withUsageErrors(() => parseOrigins(splitAddresses(values.getAll('public-url')))),
     strategy: parseStrategy(values, membership ? 'tree' : 'mongering'),
     verbose: values.isEnabled('v'),
     ready: values.isEnabled('ready'),

@@ -108,7 +108,7 @@ export class DataSharingService {
     const { chunksize } = this.options;
     if (bytes.length > MAX_CHUNKS * chunksize)
       throw invalidRequest(
-        `file too large: its chunk list does not fit in a datagram; start the node with --chunksize ${Math.ceil(bytes.length / MAX_CHUNKS)} or more`,
+        `file too large: its chunk list does not fit in a datagram; start the node with --chunk-size ${Math.ceil(bytes.length / MAX_CHUNKS)} or more`,
       );
     const keys: string[] = [];
     for (let at = 0; at < bytes.length; at += chunksize) keys.push(this.add(bytes.subarray(at, at + chunksize)));
