@@ -11,9 +11,9 @@ import (
 func TestWatchDeliversOnceAcrossNodeAndReaderRestarts(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	n1 := must(peerster.StartNode(ctx, "n1", "-cluster=board", "-data="+t.TempDir()))(t)
+	n1 := must(peerster.StartNode(ctx, "n1", "--cluster=board", "--data="+t.TempDir()))(t)
 	defer n1.Close()
-	n2 := must(peerster.StartNode(ctx, "n2", "-cluster=board", "-data="+t.TempDir(), "-join="+n1.GossipAddress()))(t)
+	n2 := must(peerster.StartNode(ctx, "n2", "--cluster=board", "--data="+t.TempDir(), "--join="+n1.GossipAddress()))(t)
 	defer n2.Close()
 	inbox := must(n2.Watch(ctx, peerster.FromBeginning()))(t)
 	defer inbox.Close()

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// clientFiles are the files that a client needs from the server's -tls directory.
+// clientFiles are the files that a client needs from the server's --tls directory.
 var clientFiles = []string{"ca.pem", "client.pem", "client-key.pem"}
 
 // copyFiles copies the named files to a new temporary directory and returns that directory.

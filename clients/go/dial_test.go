@@ -39,7 +39,7 @@ func TestConnectNetworkAppliesDialOptions(t *testing.T) {
 func TestClientCompletesSlowHandshake(t *testing.T) {
 	t.Parallel()
 	directory := t.TempDir()
-	slow := startProxy(t, peerstertest.StartNode(t, "alice", "-tls="+directory).Address())
+	slow := startProxy(t, peerstertest.StartNode(t, "alice", "--tls="+directory).Address())
 	slow.setDelay(1500 * time.Millisecond)
 	must(connect(t, slow.address(), peerster.WithTLS(directory)).Info(testContext(t)))(t)
 }
@@ -59,7 +59,7 @@ func TestClientIgnoresHTTPSProxy(t *testing.T) {
 		return
 	}
 	address := nonLoopbackAddress(t) // Proxies never apply to loopback addresses.
-	node := peerstertest.StartNode(t, "alice", "-UIAddr="+address, "-insecure")
+	node := peerstertest.StartNode(t, "alice", "--ui-addr="+address, "--insecure")
 	must(node.Info(testContext(t)))(t)
 }
 

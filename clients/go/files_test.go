@@ -59,7 +59,7 @@ func TestShareAbortsOnReaderError(t *testing.T) {
 
 func TestRelativeFlagPathUsesWorkingDirectory(t *testing.T) {
 	t.Parallel()
-	node := peerstertest.StartNode(t, "alice", "-shared=peerstertest")
+	node := peerstertest.StartNode(t, "alice", "--shared=peerstertest")
 	if file := must(node.SharePath(testContext(t), "node.go"))(t); file.Name != "node.go" {
 		t.Fatalf("shared %v", file)
 	}

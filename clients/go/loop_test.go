@@ -141,7 +141,7 @@ func TestEventLoopRunsOnRealSockets(t *testing.T) {
 func TestEventLoopFollowsRestartOfStandaloneNode(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	node := must(peerster.StartNode(ctx, "alice", "-cluster=test", "-membership", "-data="+t.TempDir()))(t)
+	node := must(peerster.StartNode(ctx, "alice", "--cluster=test", "--membership", "--data="+t.TempDir()))(t)
 	defer node.Close()
 	loop := newLoop(t, node)
 	chats := must(peerster.StartApplication(ctx, loop, startChat(new([]string))))(t)

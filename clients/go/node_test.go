@@ -22,17 +22,17 @@ func testContext(t *testing.T) context.Context {
 func TestStartNodeDefaultsToTreeStrategy(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	_, err := peerster.StartNode(ctx, "alice", "-set=coin=0.3")
+	_, err := peerster.StartNode(ctx, "alice", "--set=coin=0.3")
 	if err == nil || !strings.Contains(err.Error(), "setting coin applies only to the mongering strategy, but nodes use tree by default") {
 		t.Fatalf("got %v", err)
 	}
-	peerstertest.StartNode(t, "alice", "-strategy=mongering", "-set=coin=0.3")
+	peerstertest.StartNode(t, "alice", "--strategy=mongering", "--set=coin=0.3")
 }
 
 func TestPublishSendsBytesUnderTopic(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	node := peerstertest.StartNode(t, "alice", "-cluster=red")
+	node := peerstertest.StartNode(t, "alice", "--cluster=red")
 	must(node.Send(ctx, "other"))(t)
 	must(node.Publish(ctx, "raw", []byte{0xff, 0}))(t)
 	var payloads []string

@@ -31,7 +31,7 @@ var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
 //
 //	alice, err := peerster.StartNode(ctx, "alice", "--data=alice-data")
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
-	args := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
+	args := append([]string{"node", "--name=" + name, "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"}, flags...)
 	process, ready, err := program.Start(ctx, Version, nodeEnvironment, args...)
 	if err != nil {
 		return nil, notStarted(err)
@@ -50,11 +50,11 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 // repeated, the node uses the last value.
 func pinPorts(args []string, apiAddress, gossipAddress string) []string {
 	_, apiPort, _ := net.SplitHostPort(apiAddress)
-	pinned := append(slices.Clone(args), "-UIPort="+apiPort)
+	pinned := append(slices.Clone(args), "--ui-port="+apiPort)
 	// The reported gossip address can differ from the address that the node binds, so use only its port.
 	if host, port, _ := net.SplitHostPort(lastFlagValue(args, "gossip-addr", "gossipAddr")); port == "0" {
 		_, port, _ = net.SplitHostPort(gossipAddress)
-		pinned = append(pinned, "-gossipAddr="+net.JoinHostPort(host, port))
+		pinned = append(pinned, "--gossip-addr="+net.JoinHostPort(host, port))
 	}
 	return pinned
 }

@@ -23,7 +23,7 @@ import (
 type servers struct {
 	// alice accepts TLS and tokens, other uses a different certificate authority, and plain accepts only tokens.
 	alice, other, plain *peerster.Node
-	// directory is alice's -tls directory, and tokens is the path of the token file.
+	// directory is alice's --tls directory, and tokens is the path of the token file.
 	directory, tokens string
 }
 
@@ -31,9 +31,9 @@ type servers struct {
 // only if PEERSTER_THOROUGH is set.
 func TestTLS(t *testing.T) {
 	s := servers{directory: t.TempDir(), tokens: filepath.Join(t.TempDir(), "tokens")}
-	s.alice = peerstertest.StartNode(t, "alice", "-tls="+s.directory, "-token-file="+s.tokens)
-	s.other = peerstertest.StartNode(t, "other", "-tls="+t.TempDir())
-	s.plain = peerstertest.StartNode(t, "plain", "-token-file="+s.tokens)
+	s.alice = peerstertest.StartNode(t, "alice", "--tls="+s.directory, "--token-file="+s.tokens)
+	s.other = peerstertest.StartNode(t, "other", "--tls="+t.TempDir())
+	s.plain = peerstertest.StartNode(t, "plain", "--token-file="+s.tokens)
 	tests := map[string]func(*testing.T, servers){
 		"connects with copied files, even at an address that is not in the certificate": testCertificateFiles,
 		"reads credentials from the environment unless options override them":           testEnvironment,
@@ -106,7 +106,7 @@ func testUntrustedServers(t *testing.T, s servers) {
 	directory := copyFiles(t, s.directory, append([]string{"ca-key.pem", "server.pem", "server-key.pem"}, clientFiles...)...)
 	runTLS(t, "renew", directory, "--days", "0")
 	check(t, os.Remove(filepath.Join(directory, "ca-key.pem"))) // Prevents automatic renewal.
-	expectSendError(t, peerstertest.StartNode(t, "late", "-tls="+directory).Address(), "UNTRUSTED_SERVER", "has expired", trusted)
+	expectSendError(t, peerstertest.StartNode(t, "late", "--tls="+directory).Address(), "UNTRUSTED_SERVER", "has expired", trusted)
 }
 
 func testUnauthenticatedClients(t *testing.T, s servers) {

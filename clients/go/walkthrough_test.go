@@ -109,7 +109,7 @@ func TestRestartLosesMemoryByDefaultOnEveryEngine(t *testing.T) {
 
 func TestStartedNodeRestartsOnSameAddressesWithItsData(t *testing.T) {
 	t.Parallel()
-	ctx, node := testContext(t), peerstertest.StartNode(t, "alice", "-data="+t.TempDir())
+	ctx, node := testContext(t), peerstertest.StartNode(t, "alice", "--data="+t.TempDir())
 	must(node.Send(ctx, "persisted"))(t)
 	check(t, node.Kill(ctx))
 	var failure *peerster.Error

@@ -57,10 +57,10 @@ func TestWatchDeliversOnceAcrossDisconnectsAndRestarts(t *testing.T) {
 	t.Parallel()
 	const disconnects, killInterval = 20, 7
 	ctx, publisher := testContext(t), peerstertest.StartNode(t, "keeper")
-	flags := []string{"-peers=" + must(publisher.Info(ctx))(t).GossipAddress, "-gossipAddr=127.0.0.1:0", "-set=antiEntropy=100"}
+	flags := []string{"--peers=" + must(publisher.Info(ctx))(t).GossipAddress, "--gossip-addr=127.0.0.1:0", "--set=antiEntropy=100"}
 	node := peerstertest.StartNode(t, "alice", flags...)
 	// Reuse the gossip address so that the publisher still knows the restarted node.
-	flags[1] = "-gossipAddr=" + must(node.Info(ctx))(t).GossipAddress
+	flags[1] = "--gossip-addr=" + must(node.Info(ctx))(t).GossipAddress
 	proxy := startProxy(t, node.Address())
 	watched := must(peerster.Connect(proxy.address()))(t)
 	defer watched.Close()
@@ -210,8 +210,8 @@ func TestWatchDeliversNewMessagesWithReusedIDs(t *testing.T) {
 
 func TestWatchDeliversOnceWhenItFailsOverBetweenMembers(t *testing.T) {
 	t.Parallel()
-	ctx, a := testContext(t), peerstertest.StartNode(t, "a", "-cluster=test")
-	b := peerstertest.StartNode(t, "b", "-cluster=test", "-join="+must(a.Info(ctx))(t).GossipAddress)
+	ctx, a := testContext(t), peerstertest.StartNode(t, "a", "--cluster=test")
+	b := peerstertest.StartNode(t, "b", "--cluster=test", "--join="+must(a.Info(ctx))(t).GossipAddress)
 	check(t, a.AwaitMessage(ctx, must(b.Send(ctx, "old"))(t), time.Minute))
 	proxy := startProxy(t, a.Address())
 	balanced := must(peerster.Connect(proxy.address()))(t)

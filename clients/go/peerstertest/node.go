@@ -31,7 +31,7 @@ import (
 //	alice := peerstertest.StartNode(t, "alice", "--cluster=test", "--anti-entropy=10")
 func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	t.Helper()
-	flags = append([]string{"-downloads=" + t.TempDir()}, flags...)
+	flags = append([]string{"--downloads=" + t.TempDir()}, flags...)
 	node, err := peerster.StartNode(context.Background(), name, flags...)
 	if err != nil {
 		t.Fatal(err)

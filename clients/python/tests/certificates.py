@@ -9,7 +9,7 @@ from pathlib import Path
 from peerster._program import find_program
 
 CLIENT_FILES = ("ca.pem", "client.pem", "client-key.pem")
-"""The files that a client needs from the server's ``-tls`` directory."""
+"""The files that a client needs from the server's ``--tls`` directory."""
 
 
 def copy(directory: Path, to: Path, *names: str) -> Path:

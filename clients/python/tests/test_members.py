@@ -54,7 +54,7 @@ def test_member_watch_survives_a_timeout_and_a_restart(cluster: Network) -> None
 
 
 def test_member_watch_names_the_flag_if_membership_is_disabled(alice: Node) -> None:
-    with pytest.raises(PeersterError, match="-join"):
+    with pytest.raises(PeersterError, match="--join"):
         alice.watch_members()
 
 
@@ -70,7 +70,7 @@ def test_start_passes_the_cluster_options_to_the_node(tmp_path: Path) -> None:
             assert isinstance(change, MemberChange)
             assert (change.member.name, change.member.tags) == ("bob", tags)
             assert bob.info().encrypted
-    with pytest.raises(PeersterError, match="-membership=false"):
+    with pytest.raises(PeersterError, match="--membership=false"):
         Node.start(join="127.0.0.1:1", membership=False)
 
 

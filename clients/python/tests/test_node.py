@@ -34,7 +34,7 @@ def test_send_batch_publishes_all_messages_or_none(peerster_node: StartNode) -> 
 
 
 def test_default_strategy_is_tree_and_start_failure_includes_the_output(peerster_node: StartNode) -> None:
-    flags = ["-set=coin=0.3"]
+    flags = ["--set=coin=0.3"]
     with pytest.raises(
         PeersterError, match="setting coin applies only to the mongering strategy, but nodes use tree by default"
     ):

@@ -124,6 +124,6 @@ def test_stopped_process_leaks_no_file_descriptors() -> None:
 )
 def test_restart_binds_the_original_host_instead_of_the_advertised_host(flags: list[str], bound: str) -> None:
     ready = {"name": "alice", "uiAddress": "127.0.0.1:10001", "gossipAddress": "10.0.0.7:5001"}
-    command = pin_node_flags(["peerster", "node", "-gossipAddr=127.0.0.1:0", *flags], ready)
-    assert command[-3:] == ["-name=alice", "-UIPort=10001", f"-gossipAddr={bound}"]
+    command = pin_node_flags(["peerster", "node", "--gossip-addr=127.0.0.1:0", *flags], ready)
+    assert command[-3:] == ["--name=alice", "--ui-port=10001", f"--gossip-addr={bound}"]
     assert pin_node_flags(command, ready) == command

@@ -41,8 +41,8 @@ class Servers:
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
     root = tmp_path_factory.mktemp("servers")
     directory, tokens = root / "alice", root / "tokens"
-    downloads = f"-downloads={root}"
-    flags = [f"-token-file={tokens}", downloads]
+    downloads = f"--downloads={root}"
+    flags = [f"--token-file={tokens}", downloads]
     with (
         Node.start("alice", tls=directory, flags=flags) as alice,
         Node.start("other", tls=root / "other", flags=[downloads]) as other,

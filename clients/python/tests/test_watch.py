@@ -143,7 +143,7 @@ def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
     keeper = peerster_node("keeper")
     peer = keeper.gossip_address
     node = peerster_node("alice", peers=[peer])
-    same_address = [f"-gossipAddr={node.gossip_address}"]  # The peer already knows this address.
+    same_address = [f"--gossip-addr={node.gossip_address}"]  # The peer already knows this address.
     proxy = Proxy(node.address)
     watched = Node(proxy.address)
     got: list[str] = []
@@ -191,8 +191,8 @@ def test_watch_yields_a_reset_if_its_saved_token_belongs_to_a_lost_log(create_ne
 
 
 def test_watch_yields_each_rumor_once_when_it_fails_over_between_members(peerster_node: StartNode) -> None:
-    a = peerster_node("a", flags=["-cluster=test"])
-    b = peerster_node("b", flags=["-cluster=test", f"-join={a.gossip_address}"])
+    a = peerster_node("a", flags=["--cluster=test"])
+    b = peerster_node("b", flags=["--cluster=test", f"--join={a.gossip_address}"])
     for sender, receiver in ((a, b), (b, a)):
         receiver.await_message(sender.send(b"old", topic="t"))
     proxy = Proxy(a.address)

@@ -66,7 +66,7 @@ def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str
     host, port = re.findall(r"(?:^|\0)--?(?:gossip-addr|gossipAddr)[=\0]([^\0]*):(\d+)", "\0".join(command))[-1]
     gossip_port = int(port) or ready["gossipAddress"].rpartition(":")[2]
     ui_port = ready["uiAddress"].rpartition(":")[2]
-    pinned = [f"-name={ready['name']}", f"-UIPort={ui_port}", f"-gossipAddr={host}:{gossip_port}"]
+    pinned = [f"--name={ready['name']}", f"--ui-port={ui_port}", f"--gossip-addr={host}:{gossip_port}"]
     # Append the flags, because the last value of a flag wins. After an earlier restart, they are already present.
     return list(command) if list(command[-len(pinned) :]) == pinned else [*command, *pinned]
 

@@ -97,7 +97,7 @@ def _peerster_node_options(
     pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory
 ) -> Callable[..., dict[str, Any]]:
     def options(*, flags: Sequence[str] = (), **overrides: Any) -> dict[str, Any]:
-        downloads = f"-downloads={tmp_path_factory.mktemp('peerster')}"
+        downloads = f"--downloads={tmp_path_factory.mktemp('peerster')}"
         return {"program_path": pytestconfig.getoption("--peerster-program"), "flags": [downloads, *flags], **overrides}
 
     return options

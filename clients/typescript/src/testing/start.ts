@@ -79,8 +79,8 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const seedAddresses = await Promise.all((options.join ?? []).map((seed) => Node.gossipAddressOf(seed)));
   const directory = makeDirectory();
   const values = {
-    UIPort: '0',
-    gossipAddr: '127.0.0.1:0',
+    'ui-port': '0',
+    'gossip-addr': '127.0.0.1:0',
     shared: join(directory, '_SharedFiles'),
     downloads: join(directory, '_Downloads'),
     name,
@@ -94,10 +94,10 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     data,
   };
   const valueFlags = Object.entries(values).flatMap(([flag, value]) =>
-    value === undefined ? [] : `-${flag}=${value}`,
+    value === undefined ? [] : `--${flag}=${value}`,
   );
-  const tagFlags = Object.entries(tags).map(([key, value]) => `-tag=${key}=${value}`);
-  const argv = ['node', '-ready', ...valueFlags, ...tagFlags, ...flags];
+  const tagFlags = Object.entries(tags).map(([key, value]) => `--tag=${key}=${value}`);
+  const argv = ['node', '--ready', ...valueFlags, ...tagFlags, ...flags];
   const program = new Program(argv, { directory, cwd: process.cwd(), defaultEnv: { PEERSTER_STRATEGY: 'tree' } });
   const ready = await readyOrStop(program);
   const server = await connectToProgram(program, ready['uiAddress'] as string, ready);
@@ -118,7 +118,7 @@ function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string
       .replace(/(?<=^--?(?:ui-port|UIPort)=)0$/, portOf(ready['uiAddress']))
       .replace(/(?<=^--?(?:gossip-addr|gossipAddr)=.*:)0$/, portOf(ready['gossipAddress'])),
   );
-  return [...pinned, `-name=${ready['name']}`];
+  return [...pinned, `--name=${ready['name']}`];
 }
 
 function processLifecycle(program: Program, argv: readonly string[], rpc: NodeServiceClient): NodeLifecycle {

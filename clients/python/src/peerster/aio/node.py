@@ -167,9 +167,9 @@ class Node:
             "tls": None if tls is None else os.fspath(tls),
             "data": data,
         }
-        command = [*find_program(program_path), "node", "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"]
-        command += [f"-{flag}={value}" for flag, value in options.items() if value is not None]
-        command += [f"-tag={key}={value}" for key, value in (tags or {}).items()]
+        command = [*find_program(program_path), "node", "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"]
+        command += [f"--{flag}={value}" for flag, value in options.items() if value is not None]
+        command += [f"--tag={key}={value}" for key, value in (tags or {}).items()]
         process = await start_program([*command, *flags], default_env={"PEERSTER_STRATEGY": "tree"})
         return cls(process.ready_message["uiAddress"], process=process)
 
