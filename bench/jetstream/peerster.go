@@ -31,12 +31,12 @@ func startPeerster() cluster {
 		_, port, err := net.SplitHostPort(address)
 		check(err)
 		args := []string{
-			*program, "node", "-name=" + serverName(i), "-UIPort=" + port, "-gossipAddr=" + gossipAddresses[i],
-			"-join=" + gossipAddresses[0], "-cluster-key=" + key, "-output=none", "-log-level=error",
+			*program, "node", "--name=" + serverName(i), "--ui-port=" + port, "--gossip-addr=" + gossipAddresses[i],
+			"--join=" + gossipAddresses[0], "--cluster-key=" + key, "--output=none", "--log-level=error",
 		}
 		if *onDisk {
 			// JetStream also acknowledges a message when a majority has written it, without waiting for a sync.
-			args = append(args, "-data="+filepath.Join(*directory, serverName(i)), "-sync=interval")
+			args = append(args, "--data="+filepath.Join(*directory, serverName(i)), "--sync=interval")
 			c.minReplicas = serverCount/2 + 1
 		}
 		startServer("node", args...)

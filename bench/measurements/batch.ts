@@ -41,7 +41,7 @@ export const batch: Measurement = {
   repetitions: 3,
   jobs: [
     { name: 'memory', toleratesDrops: true, run: () => run() },
-    { name: 'disk', toleratesDrops: true, run: () => withDirectory((directory) => run(`-data=${directory}`)) },
+    { name: 'disk', toleratesDrops: true, run: () => withDirectory((directory) => run(`--data=${directory}`)) },
   ],
   rows: Object.entries({ memory: 'in-memory log', disk: 'on-disk log' }).flatMap(([job, log]) => [
     metricRow(`batch.${job}.ratio`, `Batches of ${BATCH_SIZE}, ${log}: message rate ÷ SendMessage`, '×', [

@@ -6,7 +6,7 @@ import { callOnce, withDirectory } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 
 async function secondsUntilReady(directory: string): Promise<number> {
-  const node = await startNode(`-data=${directory}`);
+  const node = await startNode(`--data=${directory}`);
   await node.stop();
   return node.milliseconds / 1_000;
 }

@@ -47,8 +47,8 @@ async function warmUp(main) {
     err: (text) => errors.push(text),
   };
   const [port] = await freePorts(1);
-  const node = main(['node', `-UIPort=${port}`, '-gossipAddr=127.0.0.1:0'], io);
-  await main(['client', `-UIPort=${port}`, '-msg=warm'], io);
+  const node = main(['node', `--ui-port=${port}`, '--gossip-addr=127.0.0.1:0'], io);
+  await main(['client', `--ui-port=${port}`, '--msg=warm'], io);
   stop.abort();
   await node;
   closeSync(sink);

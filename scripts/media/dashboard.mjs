@@ -105,15 +105,15 @@ async function startNodes(relay) {
     const peers = name === 'n5' ? [relay.sides[1].address] : nodes.map(({ gossipAddress }) => gossipAddress);
     if (name === 'n4') peers.push(relay.sides[0].address);
     const flags = [
-      `-name=${name}`,
-      '-UIPort=0',
-      '-GUIPort=0',
-      '-gossipAddr=127.0.0.1:0',
-      '-metrics=0',
-      '-output=none',
-      '-ready',
+      `--name=${name}`,
+      '--ui-port=0',
+      '--gui-port=0',
+      '--gossip-addr=127.0.0.1:0',
+      '--metrics=0',
+      '--output=none',
+      '--ready',
     ];
-    const child = spawn(process.execPath, ['dist/peerster.cjs', 'node', ...flags, `-peers=${peers.join(',')}`], {
+    const child = spawn(process.execPath, ['dist/peerster.cjs', 'node', ...flags, `--peers=${peers.join(',')}`], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     children.push(child);

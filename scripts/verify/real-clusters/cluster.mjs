@@ -98,9 +98,9 @@ export class PeersterMember extends Member {
     this.keyFile = `/run/${this.name}.key`;
     this.installKeys([key]);
     this.client = Node.connect(`127.0.0.1:${this.apiPort}`);
-    const command = [process.execPath, fileURLToPath(new URL('peerster.cjs', DIST)), 'node', `-name=${this.name}`];
-    command.push(`-gossipAddr=${this.address}`, `-UIPort=${this.apiPort}`, `-cluster-key=${this.keyFile}`);
-    command.push(`-join=${seed ?? this.address}`, '-output=none', '-log-level=info', '-log-format=json', ...flags);
+    const command = [process.execPath, fileURLToPath(new URL('peerster.cjs', DIST)), 'node', `--name=${this.name}`];
+    command.push(`--gossip-addr=${this.address}`, `--ui-port=${this.apiPort}`, `--cluster-key=${this.keyFile}`);
+    command.push(`--join=${seed ?? this.address}`, '--output=none', '--log-level=info', '--log-format=json', ...flags);
     this.process = this.spawn(command, (line) => {
       const { message, member } = line.startsWith('{') ? JSON.parse(line) : { message: line, member: undefined };
       if (member !== undefined && message.startsWith('member ')) this.record(member, message.split(' ')[1]);

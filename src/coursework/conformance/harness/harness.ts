@@ -107,7 +107,7 @@ export function createHarnessOptions(
   return {
     program,
     node: parseNodeTemplate(program.node),
-    client: parseClientTemplate(program.client || [process.execPath, findBuiltProgram(), 'client', '-strict']),
+    client: parseClientTemplate(program.client || [process.execPath, findBuiltProgram(), 'client', '--strict']),
     deadlines: new Deadlines(profile),
     signal,
   };
