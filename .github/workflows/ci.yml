@@ -44,7 +44,7 @@ jobs:
           node-version: 22
           cache: npm
       - run: python3 -m pip wheel --no-deps --wheel-dir release ./clients/python
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: wheel
           path: release/*.whl
@@ -74,7 +74,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: wheel
           path: release

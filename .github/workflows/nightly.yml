@@ -57,7 +57,7 @@ jobs:
         with:
           node-version: 22
       - if: ${{ matrix.check == 'kubernetes' }}
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       - name: Run the check
         if: ${{ !matrix.root }}
         run: make verify CHECK="$CHECK" ARGS="$ARGS"

@@ -55,7 +55,7 @@ jobs:
           done
           [ "$(docker inspect --format '{{.State.Health.Status}}' node)" = healthy ]
           docker save --output release/image.tar peerster
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: |
@@ -77,7 +77,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24 # Trusted publishing requires npm 11.5.1 or later.
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: release
       # The registry rejects provenance unless the manifest names the repository that runs this workflow.
@@ -97,7 +97,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: release
       - run: mkdir dist && mv ./*.whl ./*.tar.gz dist/
@@ -128,7 +128,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: release
       - name: Push the tested image
