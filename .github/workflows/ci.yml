@@ -80,8 +80,9 @@ jobs:
           path: release
       - name: Install the wheel
         run: python -m pip install "$(ls release/*.whl)[node]"
-      - name: Run the demo network
-        run: peerster network up --once
+      # The runner has its own Node.js, which the later steps use. Hide it here so that the `node` extra is tested too.
+      - name: Run the demo network without Node.js on the PATH
+        run: PATH="$(dirname "$(command -v peerster)")" peerster network up --once
       - name: Run the Python client's README example
         run: |
           awk '/^```python/ { inside = 1; next } inside && /^```/ { exit } inside' clients/python/README.md >"$RUNNER_TEMP/example.py"
