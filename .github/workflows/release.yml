@@ -34,8 +34,14 @@ jobs:
           fail() { echo "::error::$1"; exit 1; }
           version=$(jq --raw-output .version package.json)
           [ "$GITHUB_REF_NAME" = "v$version" ] || fail "the tag is $GITHUB_REF_NAME, but package.json has version $version"
-          grep --quiet --fixed-strings "## [$version]" CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
-          [[ "$IMAGE" == */* ]] || fail "set the repository variable CONTAINER_IMAGE to REGISTRY/OWNER/NAME"
+          grep --quiet --fixed-strings "## [$version] - " CHANGELOG.md || fail "CHANGELOG.md has no dated section for $version"
+          [[ "$IMAGE" =~ ^[a-z0-9.:-]+(/[a-z0-9._-]+){2,}$ ]] ||
+            fail "set the repository variable CONTAINER_IMAGE to REGISTRY/OWNER/NAME, in lowercase and without a tag"
+          for module in clients/go clients/go/gossipnode; do
+            expected="module ${GITHUB_SERVER_URL#https://}/$GITHUB_REPOSITORY/$module"
+            grep --quiet --fixed-strings --line-regexp --ignore-case "$expected" "$module/go.mod" ||
+              fail "Go cannot download $module from this repository unless its go.mod has the line '$expected'"
+          done
       - uses: ./.github/actions/setup
         with:
           node-version: 22
