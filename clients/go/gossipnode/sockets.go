@@ -38,7 +38,8 @@ func openSocket(address, flag string) (*net.UDPConn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose another address with %s", err, flag)
 	}
-	return socket, socket.SetReadBuffer(receiveBufferBytes)
+	_ = socket.SetReadBuffer(receiveBufferBytes) // Some systems reject a large size instead of capping it.
+	return socket, nil
 }
 
 func (r *socketRunner) now() time.Duration { return time.Since(r.startTime) }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import heapq
 import selectors
 import socket
@@ -81,7 +82,8 @@ class SocketHost(Host):
 def open_socket(address: str, flag: str) -> socket.socket:
     """Binds a UDP socket. Exits the program if the address is unavailable."""
     opened = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
+    with contextlib.suppress(OSError):  # Some systems reject a large size instead of capping it.
+        opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
     try:
         opened.bind(parse_address(address))
     except OSError as error:
