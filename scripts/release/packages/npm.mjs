@@ -27,10 +27,9 @@ export async function packNpm(directory) {
 export function testNpmPackage(tarball) {
   const commands = `
     npm init -y
-    npm pkg set type=module
     npm install --no-audit --no-fund '${tarball}'
-    PATH=/nonexistent '${process.execPath}' example.js`;
-  const files = { 'example.js': readExample('clients/typescript/README.md', 'ts') };
+    PATH=/nonexistent '${process.execPath}' example.mjs`;
+  const files = { 'example.mjs': readExample('clients/typescript/README.md', 'ts') };
   return runInEmptyDirectory('npm: the package installs and the README example runs', commands, {
     files,
     env: { PEERSTER_PROGRAM: '' },
