@@ -26,8 +26,7 @@ import (
 
 // WithTLS returns a dial option that enables TLS. The directory must contain ca.pem, client.pem and client-key.pem,
 // copied from the server's --tls directory. With a token, only ca.pem is required. An empty directory name
-// disables TLS.
-// The default is $PEERSTER_TLS.
+// disables TLS. The default is $PEERSTER_TLS.
 func WithTLS(directory string) grpc.DialOption { return tlsOption{directory: directory} }
 
 // WithToken returns a dial option that sends a bearer token from the server's --token-file with every call. If the

@@ -1,5 +1,5 @@
 // Opens a file with an exclusive lock. The operating system holds the lock, so the lock is released even if the process
-// is killed. See docs/decisions/disk.md for the rationale.
+// is killed. See docs/design/storage.md for the rationale.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
