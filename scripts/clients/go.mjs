@@ -65,7 +65,7 @@ export async function testGo({ isThorough }) {
  * both systems takes minutes with an empty build cache. Unless `isThorough` is set, the check therefore compiles only the
  * packages that can differ between systems: those that import a system call package or have system-specific files.
  */
-export async function crossCompile(isThorough) {
+async function crossCompile(isThorough) {
   const outcomes = [];
   for (const [GOOS, GOARCH] of CROSS_TARGETS) {
     for (const cwd of [MODULE, NODE_LIBRARY]) {
