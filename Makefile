@@ -83,5 +83,7 @@ need-node:
 	@node -e 'var v = process.versions.node; if (v.localeCompare("20.19", "en", { numeric: true }) < 0) { console.error("Peerster needs Node.js 20.19 or later, but found version " + v + "."); process.exit(1) }'
 	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, but 'npm' is not on the PATH." >&2; exit 1; }
 
-dist/peerster.cjs: $(BUILD_INPUTS) | run-packages
+# The installed packages are an input, because the build adds type declarations only if TypeScript is installed.
+node_modules/.package-lock.json: | run-packages ;
+dist/peerster.cjs: $(BUILD_INPUTS) node_modules/.package-lock.json
 	@node scripts/build/main.mjs
