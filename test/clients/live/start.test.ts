@@ -8,7 +8,7 @@ let directory: string;
 directoryForEachTest((path) => void (directory = path));
 
 test('startNode defaults to the tree strategy and resolves paths in flags against the working directory', async () => {
-  const flags = ['-set=coin=0.3', '-shared=test/clients/live'];
+  const flags = ['--set=coin=0.3', '--shared=test/clients/live'];
   await expect(startNode({ flags })).rejects.toThrow(
     'setting coin applies only to the mongering strategy, but nodes use tree by default',
   );
@@ -26,5 +26,12 @@ test('startNode passes the seeds, the cluster key, the tags and the membership s
     .poll(() => alice.members(), { timeout: 10_000 })
     .toMatchObject([{ name: 'alice' }, { name: 'bob', tags: { role: 'db', zones: 'a,b=c' } }]);
   expect(await bob.info()).toMatchObject({ encrypted: true });
-  await expect(startNode({ join: [alice], membership: false })).rejects.toThrow('-membership=false');
+  await expect(startNode({ join: [alice], membership: false })).rejects.toThrow('--membership=false');
+});
+
+test('a started node restarts on the same ports if the flags give port 0 as a separate argument', async () => {
+  await using node = await startNode({ flags: ['--ui-port', '0', '-gossipAddr', '127.0.0.1:0'] });
+  const { uiAddress, gossipAddress } = await node.info();
+  await node.restart();
+  expect(await node.info()).toMatchObject({ uiAddress, gossipAddress });
 });

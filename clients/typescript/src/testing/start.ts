@@ -113,11 +113,12 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
 /** Returns arguments that restart a node with the name and the ports that it reported in its ready line. */
 function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string[] {
   const portOf = (address = '') => address.slice(address.lastIndexOf(':') + 1);
-  const pinned = argv.map((flag) =>
-    flag
-      .replace(/(?<=^--?(?:ui-port|UIPort)=)0$/, portOf(ready['uiAddress']))
-      .replace(/(?<=^--?(?:gossip-addr|gossipAddr)=.*:)0$/, portOf(ready['gossipAddress'])),
-  );
+  const pinned = argv.map((word, i) => {
+    const flag = word.startsWith('-') ? word : `${argv[i - 1]}=${word}`; // A value can be a separate argument.
+    if (/^--?(ui-port|UIPort)=0$/.test(flag)) return word.slice(0, -1) + portOf(ready['uiAddress']);
+    if (/^--?(gossip-addr|gossipAddr)=.*:0$/.test(flag)) return word.slice(0, -1) + portOf(ready['gossipAddress']);
+    return word;
+  });
   return [...pinned, `--name=${ready['name']}`];
 }
 
