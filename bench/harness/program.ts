@@ -31,7 +31,15 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
   const start = performance.now();
   const child = spawn(
     process.execPath,
-    programArgs('node', '--name=bench', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready', '--log-level=warn', ...flags),
+    programArgs(
+      'node',
+      '--name=bench',
+      '--ui-port=0',
+      '--gossip-addr=127.0.0.1:0',
+      '--ready',
+      '--log-level=warn',
+      ...flags,
+    ),
     {
       stdio: ['ignore', 'pipe', 'inherit'],
     },

@@ -6,7 +6,9 @@ import { programArgs, startNode, timeToExit } from '../harness/program.js';
 async function client(): Promise<Metrics> {
   const node = await startNode();
   try {
-    return { milliseconds: await timeToExit(programArgs('client', `--ui-port=${node.uiPort}`, '--msg=hello', '--strict')) };
+    return {
+      milliseconds: await timeToExit(programArgs('client', `--ui-port=${node.uiPort}`, '--msg=hello', '--strict')),
+    };
   } finally {
     await node.stop();
   }
