@@ -109,6 +109,8 @@ type nodeSource struct {
 	client  *Node
 	created time.Time
 	session *nodeSession // nil while the application is stopped
+	// servedDeadline is the deadline of the poll that returned the latest message or member change.
+	servedDeadline time.Duration
 }
 
 // nodeSession is one set of streams. Its context is canceled with the error of the first stream that fails.
@@ -154,6 +156,11 @@ func (s *nodeSource) nextEvent(ctx context.Context, hasApplication bool, deadlin
 				return started, wrap(err)
 			}
 		}
+		// Return one event per deadline even if it has passed. Otherwise, overdue timers could block all messages.
+		if s.session != nil && len(s.session.events) > 0 && deadline >= 0 && deadline != s.servedDeadline {
+			s.servedDeadline = deadline
+			return <-s.session.events, nil
+		}
 		wait := max(deadline, 0) - time.Since(s.created)
 		if wait <= 0 {
 			return nil, nil
@@ -167,6 +174,7 @@ func (s *nodeSource) nextEvent(ctx context.Context, hasApplication bool, deadlin
 		}
 		select {
 		case event := <-events:
+			s.servedDeadline = deadline
 			return event, nil
 		case <-disconnected:
 		case <-time.After(wait):

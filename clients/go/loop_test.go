@@ -172,6 +172,28 @@ func TestEventLoopFollowsRestartOfStandaloneNode(t *testing.T) {
 	check(t, loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) { return apps.Len() == 0, nil }))
 }
 
+func TestOverdueTimersDoNotBlockMessages(t *testing.T) {
+	t.Parallel()
+	ctx, request := testContext(t), peerster.Topology("line", 1)
+	request.Engine = peerster.EngineLocal
+	node := must(peerster.StartNode(ctx, "alice"))(t)
+	defer node.Close()
+	for _, loop := range []*peerster.EventLoop{newLoop(t, createNetwork(t, request)), newLoop(t, node)} {
+		isReceived := false
+		startWith(t, loop, func(app *peerster.Application) {
+			app.OnMessage(func(context.Context, *pb.NodeMessage) error { isReceived = true; return nil })
+			for range 2 { // Each timer becomes due while the handler of the other timer runs.
+				app.CallEvery(time.Millisecond, func(context.Context) error { time.Sleep(3 * time.Millisecond); return nil })
+			}
+			app.CallLater(10*time.Millisecond, func(ctx context.Context) error {
+				_, err := app.Node().Send(ctx, "hello")
+				return err
+			})
+		})
+		check(t, loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) { return isReceived, nil }))
+	}
+}
+
 func TestKillInHandlerStopsApplicationAtOnce(t *testing.T) {
 	t.Parallel()
 	ctx, network, loop := createLoop(t)

@@ -184,6 +184,16 @@ def test_a_periodic_timer_that_outlasts_its_interval_does_not_block_messages(cre
         assert loop.time() == 3.5
 
 
+def test_timers_that_are_always_overdue_do_not_block_the_messages_of_a_standalone_node(alice: Node) -> None:
+    texts: list[str] = []
+    with EventLoop(alice) as loop:
+        loop.start(lambda app: app.on_message(lambda message: texts.append(message.text)))
+        for _ in range(2):  # Each timer becomes due while the callback of the other timer runs.
+            loop.call_every(0.001, lambda: time.sleep(0.003))
+        loop.call_later(0.01, lambda: alice.send("between timers"))
+        loop.run_until(lambda: "between timers" in texts, timeout=30)
+
+
 def test_timers_start_from_the_current_time_and_fire_in_order(create_network: StartNetwork) -> None:
     calls: list[tuple[str, float]] = []
     with create_network(nodes=2) as network, EventLoop(network) as loop:

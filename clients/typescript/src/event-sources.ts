@@ -126,6 +126,8 @@ export class NodeSource implements EventSource {
   private queue: ApplicationEvent[] = [];
   private failure: Error | undefined;
   private following: Promise<void> | undefined;
+  /** The deadline of the poll that returned the latest message or member change. */
+  private servedDeadline: number | undefined;
 
   constructor(private readonly node: Node) {}
 
@@ -150,10 +152,14 @@ export class NodeSource implements EventSource {
     const isLate = deadline < this.now();
     // Let the readers and abort signals run even if timers are always due.
     if (isLate) await new Promise(setImmediate);
+    // Return one event per deadline even if it has passed. Otherwise, overdue timers could block all messages.
+    const mayDeliver = !isLate || (deadline >= 0 && deadline !== this.servedDeadline);
     for (;;) {
       signal.throwIfAborted();
       if (this.failure !== undefined) throw this.failure;
-      if (this.queue.length > 0 && (!isLate || this.queue[0]?.payload?.$case === 'lifecycle')) {
+      const isLifecycle = this.queue[0]?.payload?.$case === 'lifecycle';
+      if (this.queue.length > 0 && (mayDeliver || isLifecycle)) {
+        if (!isLifecycle) this.servedDeadline = deadline;
         this.changes.emit('change');
         return this.queue.shift();
       }

@@ -2,6 +2,10 @@
 //
 // A loop stores, for each node, the state that it last reported to the client and a feed of the node's events. Nothing
 // is queued for lifecycle events: the next one follows from comparing the reported state with the node's state.
+//
+// In real time, a deadline can pass while the request is on its way, and the timers of a busy client can be overdue all
+// the time. Each node may therefore return one message or member change per deadline even if the deadline has passed.
+// Otherwise, such a client would never receive a message. A negative deadline returns only lifecycle events.
 
 import { randomUUID } from 'node:crypto';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
@@ -178,17 +182,17 @@ class PolledLoop {
     isLate: boolean,
     signal: AbortSignal,
   ): Promise<api.ApplicationEvent | undefined> {
-    if (isLate) return this.take(isLate);
+    if (isLate) return this.take(() => false);
     const { time } = this.host.engine;
     // Wait even if an event is ready, so that everything else that is due at this instant happens first.
     for (;;) {
       const isReady = await time.until(
-        () => this.select(false) !== undefined,
+        () => this.select(() => true) !== undefined,
         Math.max(0, deadline - time.now),
         signal,
       );
       signal.throwIfAborted();
-      const event = this.take(false);
+      const event = this.take(() => true);
       if (event !== undefined || !isReady) return event;
     }
   }
@@ -209,7 +213,9 @@ class PolledLoop {
         signal.throwIfAborted();
         // Wait for nodes that have just come up, even past the deadline, so that this call reports their start.
         if ([...this.applications.values()].filter((each) => each.connect() === 'opening').length > 0) continue;
-        const event = this.take(isLate);
+        const event = this.take((each) => !isLate || (deadline >= 0 && each.servedDeadline !== deadline));
+        if (this.last !== undefined && event?.payload?.$case !== 'lifecycle')
+          this.last.application.servedDeadline = deadline;
         if (event !== undefined || hasExpired) return event;
       }
     } finally {
@@ -217,21 +223,20 @@ class PolledLoop {
     }
   }
 
-  /** Returns the application that has the next event. */
-  private select(isLifecycleOnly: boolean): Application | undefined {
+  /** Returns the application that has the next event. `mayDeliver` restricts all events except lifecycle events. */
+  private select(mayDeliver: (application: Application) => boolean): Application | undefined {
     for (const application of this.applications.values()) if (application.hasLifecycleEvent) return application;
-    if (isLifecycleOnly) return undefined;
     let first: Application | undefined;
     for (const application of this.applications.values()) {
-      if (!application.isReady()) continue;
+      if (!mayDeliver(application) || !application.isReady()) continue;
       if (application.node > this.lastTurn) return application;
       first ??= application;
     }
     return first;
   }
 
-  private take(isLifecycleOnly: boolean): api.ApplicationEvent | undefined {
-    const application = this.select(isLifecycleOnly);
+  private take(mayDeliver: (application: Application) => boolean): api.ApplicationEvent | undefined {
+    const application = this.select(mayDeliver);
     if (application === undefined) return undefined;
     const payload = application.take();
     if (payload.$case !== 'lifecycle') this.lastTurn = application.node;
@@ -258,6 +263,8 @@ function toLifecycle(lifecycle: Lifecycle): api.ApplicationLifecycle {
 class Application {
   readonly name: string;
   hasMembership = false;
+  /** In real time, the deadline of the call that returned the latest message or member change. */
+  servedDeadline: number | undefined;
   /** The latest lifecycle event that was returned. */
   private reported: Lifecycle = 'stopped';
   /** The feed of the node's current run. It is closed when the node stops, which also reveals a quick restart. */

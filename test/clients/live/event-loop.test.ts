@@ -88,6 +88,17 @@ describe('EventLoop', () => {
     await expect(new EventLoop(node).start(() => {})).rejects.toMatchObject({ isTransient: true });
   });
 
+  test('delivers messages from a standalone node while a timer is always overdue', async () => {
+    await using node = await startNode({ name: 'solo' });
+    await using loop = new EventLoop(node);
+    const texts: string[] = [];
+    await loop.start((app) => app.onMessage(({ text }) => texts.push(text)));
+    // Each timer becomes due while the handler of the other timer runs.
+    for (let count = 0; count < 2; count++) loop.callEvery(1, () => sleep(3));
+    loop.callLater(0, () => node.send('hello'));
+    await loop.runUntil(() => texts.includes('hello'), { timeout: 30_000 });
+  });
+
   test('runs no further handler or timer of a node that a handler has killed', async () => {
     const { loop } = await open();
     const calls: string[] = [];

@@ -125,6 +125,18 @@ describe.each(['emulated', 'local'] as const)('PollEventLoop on the %s engine', 
   });
 });
 
+describe('PollEventLoop in real time', () => {
+  test('returns one message per node for each deadline that has passed, and none for a negative deadline', async () => {
+    const { networks, node, drain } = await startLoop({ engine: 'local' });
+    await node('n1').batchSendMessages({ texts: ['a', 'b', 'c'] });
+    await networks.awaitConverged({});
+    expect(await drain()).toEqual(['n1 started', 'n2 started']);
+    expect(await drain(1)).toEqual(['n1 a', 'n2 a']);
+    expect(await drain()).toEqual([]);
+    expect(await drain(2)).toEqual(['n1 b', 'n2 b']);
+  });
+});
+
 describe('PollEventLoop in virtual time', () => {
   test('stops the clock when a message arrives, and otherwise at the deadline', async () => {
     const { node, poll, drain } = await startLoop({}, ['n2']);

@@ -2,8 +2,8 @@
 """The two sources of events for an ``EventLoop``: a network server and a standalone node.
 
 Both follow the contract of NetworkService.PollEventLoop. A poll returns one event, or no event once the deadline has
-been reached. Lifecycle events come first, and they are the only events that a deadline in the past can return. All
-times are integer nanoseconds.
+been reached. Lifecycle events come first, and they are the only events that a negative deadline can return. All times
+are integer nanoseconds.
 """
 
 from __future__ import annotations
@@ -98,6 +98,7 @@ class NodeSource:
         self._events: deque[npb.ApplicationEvent] = deque()
         self._backoff = Backoff()
         self._retry = Deadline(0)
+        self._served_deadline = PAST  # Deadline of the poll that returned the latest message or member change.
 
     def open(self) -> None:
         """Does nothing, because the connection is needed only when an application starts."""
@@ -112,13 +113,15 @@ class NodeSource:
 
     def poll(self, nodes: Collection[str], deadline: int) -> tuple[int, npb.ApplicationEvent | None]:
         end = Deadline((deadline - self.time()) / SECOND_NS)
-        is_late = end.remaining() == 0
+        # Return one event per deadline even if it has passed. Otherwise, overdue timers could block all messages.
+        may_deliver = end.remaining() != 0 or deadline not in (PAST, self._served_deadline)
         while True:
             if not self._lifecycle and not self._events:
                 self._wait(bool(nodes), end)
             if nodes and self._lifecycle:
                 return self.time(), self._lifecycle.popleft()
-            if nodes and self._events and not is_late:
+            if nodes and self._events and may_deliver:
+                self._served_deadline = deadline
                 return self.time(), self._events.popleft()
             if not nodes:
                 sleep(end.remaining() or 0)
