@@ -59,7 +59,8 @@ export class EventLoops {
         loop.update(request);
         this.keep(loopId, loop);
       }
-      const event = await loop.next(deadline, signal);
+      // `close` does not reach a loop without nodes, so the call itself must end when the network closes.
+      const event = await loop.next(deadline, isKept ? signal : AbortSignal.any([signal, closing]));
       return { loopId, time: toDuration(engine.time.now), event };
     } catch (error) {
       // The client never learns the ID of a loop whose first call fails.
@@ -271,8 +272,10 @@ class Application {
   private feed: ApplicationFeed | undefined;
   private wasFeedLost = false;
   private hasUnreportedPause = false;
-  /** An event whose response did not reach the client. */
+  /** A message or member change whose response did not reach the client. */
   private unreceived: EventPayload | undefined;
+  /** A lifecycle event whose response did not reach the client. It can overtake `unreceived`. */
+  private unreceivedLifecycle: EventPayload | undefined;
 
   constructor(
     private readonly host: LoopHost,
@@ -303,7 +306,7 @@ class Application {
   }
 
   get hasLifecycleEvent(): boolean {
-    return this.unreceived?.$case === 'lifecycle' || this.nextLifecycle() !== undefined;
+    return this.unreceivedLifecycle !== undefined || this.nextLifecycle() !== undefined;
   }
 
   /** Reports whether a message or a member change is ready. */
@@ -322,8 +325,10 @@ class Application {
 
   /** Returns the next event. Call this method only if there is a lifecycle event or the application is ready. */
   take(): EventPayload {
-    const { unreceived } = this;
-    const lifecycle = unreceived?.$case === 'lifecycle' ? undefined : this.nextLifecycle();
+    const { unreceived, unreceivedLifecycle } = this;
+    this.unreceivedLifecycle = undefined;
+    if (unreceivedLifecycle !== undefined) return unreceivedLifecycle;
+    const lifecycle = this.nextLifecycle();
     if (lifecycle === undefined) {
       this.unreceived = undefined;
       return unreceived ?? (this.feed as ApplicationFeed).take();
@@ -339,7 +344,8 @@ class Application {
   }
 
   putBack(payload: EventPayload): void {
-    this.unreceived = payload;
+    if (payload.$case === 'lifecycle') this.unreceivedLifecycle = payload;
+    else this.unreceived = payload;
   }
 
   close(): void {

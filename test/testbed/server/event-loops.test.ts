@@ -109,6 +109,28 @@ describe.each(['emulated', 'local'] as const)('PollEventLoop on the %s engine', 
     expect(await drain()).toEqual(['n2 stopped']);
   });
 
+  test('keeps a message whose response was lost if the response of a later pause is also lost', async () => {
+    const { networks, node, state, next, drain } = await startLoop({ engine }, ['n2']);
+    await drain();
+    await node('n2').batchSendMessages({ texts: ['a', 'b'] });
+    expect(await next()).toBe('n2 a');
+    state.eventCount--;
+    await networks.pauseNodes(N2);
+    expect(await next()).toBe('n2 paused');
+    state.eventCount--;
+    await networks.resumeNodes(N2);
+    expect([await next(), await next(), await next()]).toEqual(['n2 paused', 'n2 resumed', 'n2 a']);
+  });
+
+  test('ends a waiting call without nodes when the network is deleted', async () => {
+    const { networks, poll } = await startLoop({ engine }, []);
+    if (engine === 'emulated') await networks.setSpeed({ speed: 1 });
+    const waiting = callError(poll(FAR_MS));
+    await networks.getNetwork({});
+    await networks.deleteNetwork({});
+    expect(await waiting).toMatchObject({ reason: 'CLOSED' });
+  });
+
   test('ends a waiting call when another call polls, the call is canceled or the network is deleted', async () => {
     const { networks, poll, drain } = await startLoop({ engine });
     if (engine === 'emulated') await networks.setSpeed({ speed: 1 });
