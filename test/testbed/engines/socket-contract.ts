@@ -21,6 +21,12 @@ export function testSocketContract(open: OpenEngine): void {
     expect(await engine.time.until(() => receivers.has(1), 10_000)).toBe(true);
   });
 
+  test('a message that is published during a restart waits for the new instance', async () => {
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
+    await Promise.all([engine.crash(0), engine.restart(0, 'lost'), engine.publish(0, 'hello')]);
+    expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
+  });
+
   test('closing the engine releases the ports of running, paused and crashed nodes', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await engine.pause(0);

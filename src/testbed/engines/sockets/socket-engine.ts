@@ -328,7 +328,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     await this.subscribed;
     // The proxy applies faults immediately, so only attached nodes need this wait.
     if (this.socketLinks.waitForFaults !== undefined) await this.waitForFaults();
-    return this.slotOf(node).requireUp().publish(text);
+    // Start after earlier commands, because a timeline does not wait for a slow restart. Do not hold the queue until
+    // the ID is assigned, because a crash must be able to interrupt that wait.
+    const { id } = await this.command([node], async (slot) => ({ id: slot.requireUp().publish(text) }));
+    return id;
   }
 
   async publishFile(node: number, content: string): Promise<number> {
