@@ -144,7 +144,7 @@ func (w *MemberWatch) items(isLoop bool) iter.Seq2[*pb.WatchMembersResponse, err
 					return
 				}
 				w.beginRead(isLoop)
-			} else if err := w.resume(w.receiveWithTimeout(), w.subscribe); err != nil {
+			} else if err := w.resume(w.receiveWithTimeout(), w.subscribe, w.awaitChange); err != nil {
 				yield(nil, err)
 				return
 			}
@@ -186,6 +186,14 @@ func (w *MemberWatch) receiveWithTimeout() error {
 
 // awaitAndReceive waits in network time until the stream has another update, and then receives the update.
 func (w *MemberWatch) awaitAndReceive() error {
+	if err := w.awaitChange(); err != nil {
+		return err
+	}
+	return w.receive()
+}
+
+// awaitChange waits in network time until the members differ from the last response.
+func (w *MemberWatch) awaitChange() error {
 	limit := cmp.Or(w.timeout, defaultVirtualTimeout)
 	request := &pb.ListMembersRequest{PageSize: 1, Revision: w.revision, WaitTimeout: durationpb.New(limit)}
 	page, err := w.node.RPC.ListMembers(w.streamCtx, request)
@@ -195,7 +203,7 @@ func (w *MemberWatch) awaitAndReceive() error {
 	if page.Revision == w.revision {
 		return w.waitTimedOut(limit, "")
 	}
-	return w.receive()
+	return nil
 }
 
 func (w *MemberWatch) receive() error {

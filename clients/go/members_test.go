@@ -80,3 +80,24 @@ func TestMemberWatchSurvivesTimeoutAndRestart(t *testing.T) {
 		t.Errorf("update after a restart is %v, want a snapshot", update)
 	}
 }
+
+func TestReconnectingMemberWatchAdvancesVirtualTime(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createCluster(t)
+	watch := must(network.Node("n1").WatchMembers(ctx, peerster.WithTimeout(100*time.Millisecond)))(t)
+	defer watch.Close()
+	for _, err := range watch.All() { // The timeout of this background read cancels the stream.
+		if err != nil {
+			expectTimeout(t, err, "does not advance virtual time")
+		}
+	}
+	check(t, network.Kill(ctx, "n1"))
+	start := must(network.Advance(ctx, 0))(t)
+	_, err := watch.Next()
+	expectTimeout(t, err, "100ms of virtual time")
+	expectEqual(t, must(network.Advance(ctx, 0))(t)-start, 100*time.Millisecond)
+	check(t, network.Restart(ctx, "n1"))
+	if update := must(watch.Next())(t); update.GetSnapshot() == nil {
+		t.Errorf("update after a restart is %v, want a snapshot", update)
+	}
+}

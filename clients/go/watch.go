@@ -195,7 +195,7 @@ func (w *Watch) items(isLoop bool) iter.Seq2[*pb.NodeMessage, error] {
 			}
 			response, err := w.recvWithTimeout()
 			if err != nil {
-				if err := w.resume(err, w.resubscribe); err != nil {
+				if err := w.resume(err, w.subscribe, w.awaitMessage); err != nil {
 					yield(nil, err)
 					return
 				}
@@ -322,15 +322,15 @@ func (s *subscription) replaceStream(open func() error) error {
 }
 
 // resubscribe calls subscribe. If an emulated node is down, a foreground wait advances virtual time to its restart.
-func (w *Watch) resubscribe() error {
-	err := w.subscribe()
-	var e *Error
-	if w.isVirtual && w.isForeground && errors.As(err, &e) && e.IsTransient() && w.streamCtx.Err() == nil {
-		if err := w.awaitMessage(); err != nil {
-			return wrap(err)
-		}
+func (s *subscription) resubscribe(subscribe, awaitItem func() error) error {
+	err := subscribe()
+	if err == nil || !s.isVirtual || !s.isForeground || !toError(err).IsTransient() || s.streamCtx.Err() != nil {
+		return err
 	}
-	return err
+	if err := awaitItem(); err != nil {
+		return wrap(err)
+	}
+	return subscribe()
 }
 
 // subscribe replaces the current stream with a new stream that starts at the stored resume token.
@@ -385,9 +385,9 @@ func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 
 // resume resubscribes with exponential backoff while errors are transient. It returns nil on success or when the
 // context is done. It returns TIMED_OUT if the node is unavailable for longer than the watch's timeout, in real time.
-func (s *subscription) resume(cause error, subscribe func() error) error {
+func (s *subscription) resume(cause error, subscribe, awaitItem func() error) error {
 	since := time.Now()
-	for failure := wrap(cause); failure != nil; failure = subscribe() {
+	for failure := wrap(cause); failure != nil; failure = s.resubscribe(subscribe, awaitItem) {
 		var e *Error
 		if s.ctx.Err() != nil {
 			return nil

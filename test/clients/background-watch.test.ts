@@ -76,6 +76,23 @@ test('a member watch times out in virtual time in next() and in real time in a l
   expect(await network.advance(0)).toBe(start);
 });
 
+test('a member watch that is reconnecting advances virtual time in next() until its node restarts', async () => {
+  const network = await openCluster();
+  const watch = await open(network.node('n2').watchMembers({ timeout: 200 }));
+  await watch.next();
+  await expect(readInLoop(watch)).rejects.toThrow(/does not advance virtual time/); // The timeout cancels the stream.
+  await network.kill('n2');
+  const start = await network.advance(0);
+  const value = { nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_LOST };
+  await network.rpc.runTimeline({
+    network: network.name,
+    entries: [{ at: toDuration(300), action: { $case: 'restart', value } }],
+  });
+  await expect(watch.next()).rejects.toThrow(/within 200 ms of virtual time/);
+  expect((await watch.next()).value).toMatchObject({ kind: 'snapshot' });
+  expect((await network.advance(0)) - start).toBeCloseTo(300, -1);
+});
+
 test('a loop advances the clock if advanceTime is true', async () => {
   const network = await openCluster();
   const watch = await open(network.node('n2').watch({ advanceTime: true }));

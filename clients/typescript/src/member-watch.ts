@@ -7,7 +7,7 @@ import { Status } from 'nice-grpc-common';
 import type { Member, MemberChange, MemberSnapshot } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
-import { PeersterError } from './errors.js';
+import { asTransientError, PeersterError } from './errors.js';
 import { RESUBSCRIBE_TIMEOUT_MS } from './timeouts.js';
 import {
   DEFAULT_VIRTUAL_TIMEOUT_MS,
@@ -28,9 +28,15 @@ export type MemberUpdate =
 /** Options for `Node.watchMembers`. The timeout applies to each update. */
 export type MemberWatchOptions = Omit<WatchOptions, 'from' | 'resumeToken' | 'filter'>;
 
+/** The state of a member watch that survives reconnections. */
+interface MemberWatchState extends StreamState {
+  /** Revision of the latest response. */
+  revision: string;
+}
+
 /** Implements `Node.watchMembers`. */
 export function watchMemberUpdates(connection: Connection, options: MemberWatchOptions): Subscription<MemberUpdate> {
-  const state: StreamState = { hasSubscribed: false, isVirtual: false };
+  const state: MemberWatchState = { hasSubscribed: false, isVirtual: false, revision: '' };
   return new Subscription<MemberUpdate>(
     (each) => withReconnection(() => readUpdates(connection, state, each), state, each, noChangeError),
     options,
@@ -40,7 +46,7 @@ export function watchMemberUpdates(connection: Connection, options: MemberWatchO
 /** Yields the updates of one WatchMembers stream, and an error for each wait that times out in network time. */
 async function* readUpdates(
   connection: Connection,
-  state: StreamState,
+  state: MemberWatchState,
   options: InternalWatchOptions,
 ): AsyncGenerator<MemberUpdate | PeersterError> {
   const deadline = new StreamDeadline(state, options);
@@ -52,6 +58,7 @@ async function* readUpdates(
       isFirst = false;
       state.hasSubscribed = true;
       state.isVirtual = virtualTime;
+      state.revision = revision;
       if (event?.$case === 'snapshot') yield { kind: 'snapshot', ...event.value };
       else if (event?.$case === 'change')
         yield { kind: 'change', ...event.value, member: event.value.member as Member };
@@ -59,6 +66,10 @@ async function* readUpdates(
     }
     deadline.throwIfExpired();
   } catch (error) {
+    deadline.clear();
+    // If the node is down, only the long poll can advance virtual time to its restart.
+    if (isFirst && state.isVirtual && options.reader?.isForeground !== false && asTransientError(error) !== undefined)
+      for await (const timeout of awaitChange(connection, state.revision, true, options, deadline)) throw timeout;
     throw deadline.explain(error);
   } finally {
     deadline.clear();
