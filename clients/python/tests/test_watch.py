@@ -137,6 +137,15 @@ def test_closing_a_watch_ends_a_pending_read(alice: Node) -> None:
     closer.join()
 
 
+def test_reading_a_closed_watch_does_not_advance_virtual_time(create_network: StartNetwork) -> None:
+    with create_network(nodes=2) as network:
+        watch = network["n1"].watch()
+        watch.close()
+        start = network.advance(0)
+        assert list(watch) == []
+        assert network.advance(0) == start
+
+
 def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
     peerster_node: StartNode,
 ) -> None:

@@ -161,6 +161,8 @@ class _ReconnectingWatch(AsyncIterator[_Item], Generic[_Item, _Response]):
 
     async def _read(self, deadline: Deadline, foreground: bool) -> _Response | None:
         """Reads one response, or makes one attempt to reconnect and returns None."""
+        if self._closed:  # A foreground wait would otherwise advance an emulated network until its timeout.
+            raise StopAsyncIteration
         virtual_timeout = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if deadline.seconds is None else deadline.seconds
         try:
             if self._responses is None or not self._subscribed:

@@ -162,6 +162,8 @@ class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
 
     def _read(self, deadline: Deadline, foreground: bool) -> _Response | None:
         """Reads one response, or makes one attempt to reconnect and returns None."""
+        if self._closed:  # A foreground wait would otherwise advance an emulated network until its timeout.
+            raise StopIteration
         virtual_timeout = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if deadline.seconds is None else deadline.seconds
         try:
             if self._responses is None or not self._subscribed:
