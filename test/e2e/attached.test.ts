@@ -4,10 +4,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { type Connection, connect, connectToService } from '../../clients/typescript/src/connect.js';
+import { EventLoop } from '../../clients/typescript/src/event-loop.js';
+import { Network } from '../../clients/typescript/src/network.js';
 import { AttachmentServiceDefinition } from '../../src/gen/peerster/v1alpha/attachment.js';
 import { uploadRequests } from '../api/sharing.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
+import { startTestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -188,4 +191,37 @@ test('network run --attach names each node that it cannot attach and suggests a 
   await own.node.shareFile(uploadRequests('notes.txt', Buffer.from('all that I know')));
   own.close();
   expect(await attachError(n1)).toMatch(/n1 has 1 file in memory that would be lost by attaching to it; .*-data/);
+});
+
+test('an event loop runs applications on attached nodes through a pause and both kinds of restart', async () => {
+  const nodes = await startNodes(['n1', 'n2']);
+  const attached = nodes.map(({ name, api, gossip }) => ({ name, apiAddress: api, gossipAddress: gossip }));
+  const { address } = await startTestServer();
+  await using network = await Network.create(address, { topology: 'line', nodes: 2, engine: 'attached', attached });
+  await using loop = new EventLoop(network);
+  const inboxes = await loop.start((app) => {
+    const texts: string[] = [];
+    app.onMessage(({ text }) => texts.push(text));
+    return texts;
+  });
+  const sent: string[] = [];
+  const sendAndReceive = async (text: string): Promise<void> => {
+    sent.push(text);
+    await network.node('n1').send(text);
+    await loop.runUntil(() => inboxes.get('n2')?.length === sent.length);
+    expect(inboxes.get('n2')).toEqual(sent);
+  };
+  await sendAndReceive('first');
+  const first = inboxes.get('n2');
+  await network.pause('n2');
+  await network.resume('n2');
+  await sendAndReceive('after the pause');
+  expect(inboxes.get('n2')).toBe(first);
+  for (const keepMemory of [true, false]) {
+    await network.kill('n2');
+    await loop.runUntil(() => !inboxes.has('n2'));
+    await network.node('n2').restart({ keepMemory });
+    await sendAndReceive('after a restart');
+  }
+  await network.delete();
 });
