@@ -5664,6 +5664,9 @@ type PollEventLoopRequest struct {
 	// are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
 	// return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
 	// deadline is always in the past.
+	//
+	// In real time, a deadline can pass while the request is in transit. Each node can therefore still return one message
+	// or member change for each deadline that is in the past but not negative.
 	Deadline *durationpb.Duration `protobuf:"bytes,4,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	// Optional. The number of events that the client has received from this loop. If the previous response was lost, for
 	// example because the call was canceled, the server returns its event again.

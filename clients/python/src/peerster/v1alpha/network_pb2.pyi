@@ -2796,6 +2796,9 @@ class PollEventLoopRequest(google.protobuf.message.Message):
         are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
         return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
         deadline is always in the past.
+
+        In real time, a deadline can pass while the request is in transit. Each node can therefore still return one message
+        or member change for each deadline that is in the past but not negative.
         """
 
     def __init__(

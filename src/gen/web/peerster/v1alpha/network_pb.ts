@@ -2736,6 +2736,9 @@ export type PollEventLoopRequest = Message<"peerster.v1alpha.PollEventLoopReques
    * return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
    * deadline is always in the past.
    *
+   * In real time, a deadline can pass while the request is in transit. Each node can therefore still return one message
+   * or member change for each deadline that is in the past but not negative.
+   *
    * @generated from field: google.protobuf.Duration deadline = 4;
    */
   deadline?: Duration | undefined;
