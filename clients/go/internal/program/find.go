@@ -49,14 +49,16 @@ func find(ctx context.Context, version string) ([]string, error) {
 	if len(rejections) > 0 {
 		return nil, fmt.Errorf("%w\n%s", errors.Join(rejections...), instructions)
 	}
-	return nil, notFound("cannot find the peerster program in a Python virtual environment or on the PATH.\n" + instructions)
+	return nil, notFound("cannot find the peerster program.\n" + instructions)
 }
 
-// cloneBuild is the path of the program in the clone from which this package was compiled. It is empty if the package
-// was compiled with -trimpath.
-var cloneBuild = func() string {
-	if _, source, _, ok := runtime.Caller(0); ok && filepath.IsAbs(source) {
-		return filepath.Join(filepath.Dir(source), "../../../../dist/peerster.cjs")
+// clone is the root of the Peerster clone from which this package was compiled. It is empty if the package was compiled
+// from the module cache, from a vendor directory or with -trimpath.
+var clone = func() string {
+	_, source, _, _ := runtime.Caller(0)
+	root := filepath.Join(filepath.Dir(source), "../../../..")
+	if filepath.IsAbs(source) && isFile(filepath.Join(root, "scripts/build/program.mjs")) {
+		return root
 	}
 	return ""
 }()
@@ -71,7 +73,9 @@ func installedPrograms(goos string) []string {
 			paths = append(paths, path)
 		}
 	}
-	add(cloneBuild)
+	if clone != "" {
+		add(filepath.Join(clone, "dist/peerster.cjs"))
+	}
 	script := "bin/peerster"
 	if goos == "windows" {
 		script = "Scripts/peerster.exe"
@@ -153,6 +157,9 @@ func outputError(output string) error {
 
 // installInstructions returns the commands that install the program. The release check runs the indented lines.
 func installInstructions(goos, version string) string {
+	if clone != "" && goos != "windows" { // The build requires a POSIX shell.
+		return fmt.Sprintf("To build Peerster %s in your clone, run:\n    make -C %q build", version, clone)
+	}
 	python, pip := "python3", ".venv/bin/pip"
 	if goos == "windows" {
 		python, pip = "py", `.venv\Scripts\pip`

@@ -38,12 +38,12 @@ func isolate(t *testing.T) string {
 	must(t, err)
 	previousDirectory, err := os.Getwd()
 	must(t, err)
-	previousBuild := cloneBuild
+	previousClone := clone
 	t.Cleanup(func() {
-		cloneBuild = previousBuild
+		clone = previousClone
 		must(t, os.Chdir(previousDirectory))
 	})
-	cloneBuild = ""
+	clone = ""
 	must(t, os.MkdirAll(filepath.Join(root, "module/package"), 0o700))
 	must(t, os.WriteFile(filepath.Join(root, "module/go.mod"), nil, 0o600))
 	must(t, os.Chdir(filepath.Join(root, "module/package")))
@@ -71,6 +71,27 @@ func TestFindPrefersMostSpecificInstallation(t *testing.T) {
 		if command, err := find(context.Background(), "1.2.3"); !slices.Equal(command, []string{path}) {
 			t.Fatalf("got %v, %v, want %s", command, err, path)
 		}
+	}
+}
+
+func TestFindUsesCloneOrExplainsHowToBuildIt(t *testing.T) {
+	root := isolate(t)
+	clone = filepath.Join(root, "my clone")
+	expectBuildCommand := func() {
+		t.Helper()
+		if _, err := find(context.Background(), "1.2.3"); err == nil || !strings.HasSuffix(err.Error(), `make -C "`+clone+`" build`) {
+			t.Fatalf("got %v, want the command that builds the clone", err)
+		}
+	}
+	expectBuildCommand()
+	install(t, root, "first/node", `exec /bin/sh "$@"`)
+	install(t, clone, "dist/peerster.cjs", "echo 1.0.0")
+	expectBuildCommand()
+
+	install(t, root, "active/bin/peerster", "echo 1.2.3")
+	build := install(t, clone, "dist/peerster.cjs", "echo 1.2.3")
+	if command, err := find(context.Background(), "1.2.3"); !slices.Equal(command, []string{"node", build}) {
+		t.Fatalf("got %v, %v, want %s", command, err, build)
 	}
 }
 

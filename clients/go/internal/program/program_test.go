@@ -62,7 +62,7 @@ func TestStartReportsMissingProgram(t *testing.T) {
 	t.Setenv("PEERSTER_PROGRAM", "/nowhere/dist/peerster.cjs")
 	_, _, err := program.Start(context.Background(), "1.2.3", nil)
 	if err == nil || !strings.HasPrefix(err.Error(), "/nowhere/dist/peerster.cjs does not exist") ||
-		!strings.Contains(err.Error(), "/path/to/peerster-1.2.3.tgz") {
+		!strings.Contains(err.Error(), "Peerster 1.2.3") {
 		t.Fatalf("got %v", err)
 	}
 }
