@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+import peerster_program
 from peerster import Node, PeersterError, aio
 from peerster._program import Process, find_program, pin_node_flags
 
@@ -127,3 +128,14 @@ def test_restart_binds_the_original_host_instead_of_the_advertised_host(flags: l
     command = pin_node_flags(["peerster", "node", "--gossip-addr=127.0.0.1:0", *flags], ready)
     assert command[-3:] == ["--name=alice", "--ui-port=10001", f"--gossip-addr={bound}"]
     assert pin_node_flags(command, ready) == command
+
+
+@pytest.mark.parametrize(("parent", "is_clone"), [("clients/python/src", True), ("venv/lib/site-packages", False)])
+def test_a_package_without_the_program_uses_only_the_build_of_its_own_clone(
+    parent: str, is_clone: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    build = tmp_path.resolve() / "dist/peerster.cjs"
+    build.parent.mkdir()
+    build.touch()
+    monkeypatch.setattr(peerster_program, "__file__", str(tmp_path / parent / "peerster_program/__init__.py"))
+    assert peerster_program.find_bundle() == (build if is_clone else None)

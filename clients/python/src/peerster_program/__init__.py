@@ -27,7 +27,10 @@ class NodeNotFoundError(Exception):
 def find_bundle() -> Path | None:
     """Returns the program in this package or, for an editable install, the build in the enclosing clone."""
     package = Path(__file__).resolve().parent
-    candidates = [package / "bundle/peerster.cjs", *(parent / "dist/peerster.cjs" for parent in package.parents)]
+    candidates = [package / "bundle/peerster.cjs"]
+    # Do not search other parent directories, because any user can create a file such as /tmp/dist/peerster.cjs.
+    if package.parent.match("clients/python/src"):
+        candidates.append(package.parents[3] / "dist/peerster.cjs")
     return next((path for path in candidates if path.exists()), None)
 
 
