@@ -47,7 +47,7 @@ func TestTranscript(t *testing.T) {
 			t.Parallel()
 			request, seed := peerstertest.Topology("line", 5), uint64(7)
 			request.Engine, request.Seed, request.MaxOutputLines = engine, &seed, 2_000
-			request.Settings = map[string]float64{"antiEntropy": 1_000, "searchTimeout": 300}
+			request.Settings = map[string]float64{"antiEntropy": 1_000, "searchTimeout": 3_000}
 			session := transcript{T: t, ctx: testContext(t), network: peerstertest.StartNetwork(t, request)}
 			session.step1Create()
 			session.step2AddAPeer()

@@ -73,7 +73,7 @@ await_output() {
 
 step_1_create() {
   network CreateNetwork '{"engine": "'"$ENGINE"'", "seed": 7, "topology": {"name": "line", "nodes": 5}, "maxOutputLines": 2000,
-    "settings": {"antiEntropy": 1000, "searchTimeout": 300}}' >/dev/null
+    "settings": {"antiEntropy": 1000, "searchTimeout": 3000}}' >/dev/null
   response=$(network GetNetwork)
   for name in n1 n2 n3 n4 n5; do assert_matches 1 "$response" "\"name\":\"$name\",\"state\":\"NODE_STATE_UP\""; done
   assert_matches 1 "$response" '"links":\[{"a":"n1","b":"n2"},{"a":"n2","b":"n3"},{"a":"n3","b":"n4"},{"a":"n4","b":"n5"}\]'
