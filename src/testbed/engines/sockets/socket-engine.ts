@@ -323,25 +323,33 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return this.slotOf(node).neighbors;
   }
 
-  async publish(node: number, text: string): Promise<number> {
-    this.checkOpen();
-    await this.subscribed;
-    // The proxy applies faults immediately, so only attached nodes need this wait.
-    if (this.socketLinks.waitForFaults !== undefined) await this.waitForFaults();
-    // Start after earlier commands, because a timeline does not wait for a slow restart. Do not hold the queue until
-    // the ID is assigned, because a crash must be able to interrupt that wait.
-    const { id } = await this.command([node], async (slot) => ({ id: slot.requireUp().publish(text) }));
-    return id;
+  publish(node: number, text: string): Promise<number> {
+    return this.publishInOrder(node, (instance) => instance.publish(text));
   }
 
-  async publishFile(node: number, content: string): Promise<number> {
-    const instance = this.slotOf(node).requireUp();
-    if (instance.publishFile === undefined)
-      throw new PeersterError(
-        'UNSUPPORTED',
-        `${this.names[node]} cannot publish files; only nodes that implement the EPFL course protocol of 2021 or later support this`,
-      );
-    return instance.publishFile(content);
+  publishFile(node: number, content: string): Promise<number> {
+    return this.publishInOrder(node, (instance) => {
+      if (instance.publishFile === undefined)
+        throw new PeersterError(
+          'UNSUPPORTED',
+          `${this.names[node]} cannot publish files; only nodes that implement the EPFL course protocol of 2021 or later support this`,
+        );
+      return instance.publishFile(content);
+    });
+  }
+
+  /**
+   * Calls `publish` in order with the node's other commands, because a timeline does not wait for its actions to finish.
+   * Later commands do not wait for the ID, so that a crash can interrupt a slow client program.
+   */
+  private async publishInOrder(node: number, publish: (instance: NodeInstance) => Promise<number>): Promise<number> {
+    const { id } = await this.command([node], async (slot) => {
+      const instance = slot.requireUp();
+      await this.subscribed;
+      await this.waitForFaults();
+      return { id: publish(instance) };
+    });
+    return id;
   }
 
   vector(node: number): readonly Want[] {
