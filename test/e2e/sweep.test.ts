@@ -1,6 +1,5 @@
 // Checks that `peerster network sweep` saves its progress and can resume after an interruption.
 
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -77,23 +76,21 @@ test('a sweep that is interrupted with Ctrl-C keeps every completed run and exit
   expect(countSaved(directory, 1)).toBe(Number(saved?.replace(',', '')));
 });
 
-test('a sweep loses at most one run when a worker process is killed', async () => {
-  const process = programs.start([
-    ...sweep,
-    '--runs',
-    '40',
-    '--output-dir',
-    directory,
-    '--shard',
-    `1/${SHARDS}`,
-    '--jobs',
-    '1',
-  ]);
-  await expect.poll(() => countSaved(directory, 1), { interval: 5 }).toBeGreaterThan(0);
-  const [worker] = execFileSync('pgrep', ['-P', String(process.child.pid)], { encoding: 'utf8' }).split('\n');
-  globalThis.process.kill(Number(worker), 'SIGKILL');
-  await process.exited;
-  expect(countSaved(directory, 1)).toBeGreaterThanOrEqual(40 - 1);
+test('a sweep loses only one run when a worker process is killed', async () => {
+  // The worker kills itself, because the sweep could finish before a signal from this process arrives. Each worker
+  // counts its own results, and the second worker has fewer than 30.
+  const preload = join(directory, 'kill-worker.cjs');
+  writeFileSync(
+    preload,
+    `const send = process.send?.bind(process);
+    let results = 0;
+    if (send !== undefined)
+      process.send = (message, ...rest) =>
+        message.kind === 'result' && ++results === 30 ? process.kill(process.pid, 'SIGKILL') : send(message, ...rest);`,
+  );
+  const flags = ['--runs', '40', '--output-dir', directory, '--shard', `1/${SHARDS}`, '--jobs', '1'];
+  await programs.start([...sweep, ...flags], { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` }).exited;
+  expect(countSaved(directory, 1)).toBe(40 - 1);
 });
 
 test('a sweep records the Peerster build in its output directory and refuses to resume with a different build', async () => {
@@ -109,7 +106,7 @@ test('a sweep records the Peerster build in its output directory and refuses to 
   expect(commit).toMatch(existsSync(`${ROOT}.git`) ? /^[0-9a-f]{40}(-dirty)?$/ : /^$/);
   const shown = commit === '' ? version : `${version} (commit ${commit})`;
   expect(readFileSync(join(directory, 'results/sweep.html'), 'utf8')).toContain(
-    `peerster ${shown}, Node ${globalThis.process.version}: `,
+    `peerster ${shown}, Node ${process.version}: `,
   );
   const { status, errorLines } = await programs.runToEnd(...flags);
   expect(status).toBe(2);
