@@ -14,7 +14,7 @@
 const CHECKS = {
   extended: {
     summary: 'Runs every variant of the tests that `make test` samples, and checks generated code and the packages.',
-    duration: 'several times as long as `make test`',
+    duration: '30 minutes',
     requires: 'Chromium, Go, Python',
     script: 'scripts/verify/extended.mjs',
   },
