@@ -104,7 +104,10 @@ export function clusterOptions(implied: object = {}): Option[] {
       '--join <seeds>',
       'start a self-organizing cluster whose nodes join through these nodes, for example n1 or n1,n2',
     )
-      .argParser((text, previous: string[] = []) => [...previous, ...text.split(',').map((name) => name.trim())])
+      .argParser((text, previous: string[] | undefined) => [
+        ...(previous ?? []),
+        ...text.split(',').map((name) => name.trim()),
+      ])
       .conflicts('topology')
       .implies(implied),
     new Option('--membership', 'keep member lists and detect failures over the links of the topology').implies(implied),
