@@ -2,7 +2,7 @@
 // grading machine or configuration, in which case the submission stays ungraded.
 
 import { createHash } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseGradingFile } from '../../src/coursework/grader/grading-file.js';
@@ -13,6 +13,7 @@ import {
   writeWorkerFile,
 } from '../../src/coursework/grader/grading-queue.js';
 import { runWorker } from '../../src/coursework/grader/grading-worker.js';
+import { readProcFile } from '../../src/node/proc-file.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
@@ -115,9 +116,7 @@ function hashOf(directory: string): string {
 /** Returns the command lines of all other processes that contain `text`. */
 function processesWith(text: string): readonly string[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
-  const commands = pids.map((pid) =>
-    existsSync(`/proc/${pid}/cmdline`) ? readFileSync(`/proc/${pid}/cmdline`, 'latin1').replaceAll('\0', ' ') : '',
-  );
+  const commands = pids.map((pid) => readProcFile(`/proc/${pid}/cmdline`).replaceAll('\0', ' '));
   return commands.filter((command) => command.includes(text));
 }
 
@@ -157,7 +156,9 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
     );
     expect(hashOf(join(directory, 'class'))).toBe(before);
     expect(readdirSync(join(directory, 'tmp'))).toEqual([]);
-    expect([...processesWith(directory), ...processesWith('sleep 424')]).toEqual([]);
+    expect(processesWith(directory)).toEqual([]);
+    // sandbox-escape.test.ts briefly runs the same detached process. A leaked one would sleep for over an hour.
+    await expect.poll(() => processesWith('sleep 4242')).toEqual([]);
   }, 600_000);
 });
 
