@@ -15,7 +15,7 @@ const mutant = process.env['PEERSTER_MUTANT'];
 
 /**
  * Retries for real-time tests: the `e2e`, `web` and `clients` projects, and files with `@module-tag real-time`.
- * Only runs started by scripts/check retry, because only their summary lists flaky tests.
+ * Only runs started through scripts/check retry, because only their summary lists flaky tests.
  */
 const REAL_TIME_RETRIES = process.env['PEERSTER_OUTCOMES'] ? 1 : 0;
 

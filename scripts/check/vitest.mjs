@@ -8,9 +8,9 @@ const VITEST = 'node_modules/.bin/vitest';
 
 /**
  * Runs the tests of Vitest projects, printing failures and progress as they occur. If `isLowPriority` is set, the tests
- * run at low CPU priority. Resolves to the outcomes.
+ * run at low CPU priority. `env` has additional environment variables. Resolves to the outcomes.
  */
-export async function runTests(projects, { isLowPriority = false } = {}) {
+export async function runTests(projects, { isLowPriority = false, env: extraEnv = {} } = {}) {
   const report = `.cache/outcomes-${projects.join('-')}.json`;
   mkdirSync('.cache', { recursive: true });
   rmSync(report, { force: true });
@@ -20,7 +20,7 @@ export async function runTests(projects, { isLowPriority = false } = {}) {
     '--reporter=./scripts/check/reporter.mjs',
   ];
   const command = [...(isLowPriority ? ['nice', '-n', '10'] : []), VITEST, 'run', ...options];
-  const env = { ...process.env, PEERSTER_OUTCOMES: report };
+  const env = { ...process.env, ...extraEnv, PEERSTER_OUTCOMES: report };
   const since = performance.now();
   const [status] = await once(
     spawn(command[0], command.slice(1), { env, stdio: ['ignore', 'inherit', 'inherit'] }),
