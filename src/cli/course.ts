@@ -30,7 +30,10 @@ The course's integration tests run the program at PEER_BIN_PATH with the argumen
 
 See docs/guides/epfl-course-2021.md for details.`;
 
-/** An option with a kebab-case name. The course's spelling, which has no hyphens, is an alias and names the value. */
+/**
+ * An option with a kebab-case name. The course spells the name without hyphens. That spelling is accepted as an alias,
+ * and is also the key of the parsed value.
+ */
 class CourseOption extends Option {
   constructor(flags: string, description: string) {
     super(flags, description);

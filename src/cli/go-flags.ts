@@ -107,7 +107,7 @@ export function parseFlags(
 }
 
 function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undefined>>): readonly string[] {
-  // Like the flag itself, the variable can be spelled after the alias or after the name.
+  // Accept both PEERSTER_GOSSIPADDR, from the course's flag name, and PEERSTER_GOSSIP_ADDR, from the documented name.
   for (const variable of [envVarForFlag(flag), envVarForFlag({ ...flag, alias: flag.name })]) {
     const value = readEnvVar(env, variable);
     if (value !== undefined) return [checkValue(flag, value, variable)];
