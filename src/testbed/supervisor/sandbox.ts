@@ -26,15 +26,17 @@ export interface Sandbox {
   readonly home: string;
   /** Additional directories that the program can read, such as toolchains. */
   readonly readable: readonly string[];
+  /** Host directory of a shared build cache, which the program can read at `SANDBOX_PATHS.cache`. */
+  readonly cache?: string | undefined;
   /** Environment variables that extend or override the sandbox's minimal environment. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
 /**
- * The paths of the working directory and the home directory inside the sandbox. The paths are fixed so that absolute
- * paths in build output remain valid when a directory is copied.
+ * The paths of the working directory, the home directory and the build cache inside the sandbox. The paths are fixed so
+ * that absolute paths in build output remain valid when a directory is copied.
  */
-export const SANDBOX_PATHS = { directory: '/submission', home: '/tmp' } as const;
+export const SANDBOX_PATHS = { directory: '/submission', home: '/tmp', cache: '/build-cache' } as const;
 
 /** Directories that contain the system's programs and libraries. */
 const SYSTEM_DIRECTORIES = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store'];
@@ -80,7 +82,7 @@ export function commandInSandbox(
   sandbox: Sandbox,
   limits: Partial<ProgramLimits>,
 ): readonly string[] {
-  const { network, home, readable } = sandbox;
+  const { network, home, readable, cache } = sandbox;
   const systemFiles = readdirSync('/etc').filter((name) => SYSTEM_FILES.test(name));
   const visible = [...SYSTEM_DIRECTORIES, ...systemFiles.map((name) => `/etc/${name}`), ...readable];
   return [
@@ -88,6 +90,7 @@ export function commandInSandbox(
     ...(network === 'none' ? ['--unshare-net'] : []),
     ...ancestorDirectories(visible).flatMap((path) => ['--perms', '0755', '--dir', path]),
     ...visible.flatMap((path) => ['--ro-bind-try', path, path]),
+    ...(cache === undefined ? [] : ['--ro-bind-try', cache, SANDBOX_PATHS.cache]),
     ...['--symlink', `${SANDBOX_PATHS.home}/.passwd`, '/etc/passwd'],
     ...['--proc', '/proc', '--dev', '/dev', '--bind', home, '/dev/shm', '--bind', home, SANDBOX_PATHS.home],
     ...[

@@ -10,7 +10,6 @@ import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
-import { formatShellWord } from '../../scenario/programs/commands.js';
 import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailedError, type SupervisorClient } from '../../supervisor/process-handle.js';
 import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
@@ -223,7 +222,7 @@ export async function runBuild(
   };
   // Populate the build's private Go cache with symbolic links to the shared cache. If this fails, the build is only
   // slower.
-  if (goCache !== undefined) await run(`cp -rs ${formatShellWord(goCache)} "$GOCACHE" || true`, 'build');
+  if (goCache !== undefined) await run(`cp -rs ${SANDBOX_PATHS.cache} "$GOCACHE" || true`, 'build');
   for (const command of fetch) await run(command, 'fetch');
   for (const command of build) await run(command, 'build');
 }
@@ -273,16 +272,13 @@ export async function writeFiles(
   }
 }
 
-/**
- * Creates the sandbox for a build command. Only fetch commands have network access. `goCache` is an additional readable
- * directory.
- */
+/** Creates the sandbox for a build command. Only fetch commands have network access. */
 function createBuildSandbox(directory: string, kind: CommandKind, goCache: string | undefined): Sandbox {
   const sandbox = sandboxOf(directory, kind === 'fetch' ? 'shared' : 'none');
   const env = kind === 'fetch' ? fetchEnvironment(SANDBOX_PATHS.home) : buildEnvironment(SANDBOX_PATHS.home);
   return {
     ...sandbox,
-    readable: [...sandbox.readable, ...(goCache === undefined ? [] : [goCache])],
+    cache: goCache,
     env: { ...sandbox.env, ...env },
   };
 }
