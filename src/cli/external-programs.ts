@@ -88,7 +88,7 @@ export function parseCommandWords(words: readonly string[]): readonly string[] {
  * Converts any file names in a command to absolute paths, because the command will run in another directory. A bare
  * program name is left unchanged and is looked up on the PATH, even if a local file has the same name.
  */
-export function resolveFileArguments(words: readonly string[]): readonly string[] {
+function resolveFileArguments(words: readonly string[]): readonly string[] {
   return words.map((word, i) => ((isPath(word) ? existsSync(word) : i > 0 && isFile(word)) ? resolve(word) : word));
 }
 

@@ -127,6 +127,6 @@ export function readLog(
 const RESPONSE_OVERHEAD_BYTES = 48;
 
 /** Estimates how many bytes an entry takes in an API response. */
-export function responseSize({ content, origin }: VisibleEntry): number {
+function responseSize({ content, origin }: VisibleEntry): number {
   return (content?.size ?? 0) + origin.length + RESPONSE_OVERHEAD_BYTES;
 }

@@ -93,15 +93,15 @@ function pullFigures(reports, cycle) {
   };
 }
 
-export const average = (values) => values.reduce((sum, value) => sum + value, 0) / values.length;
+const average = (values) => values.reduce((sum, value) => sum + value, 0) / values.length;
 const mean = (reports, key) => average(reports.map((report) => report[key]));
 
 /** Returns the mean factor by which push-sum reduces the variance per round, from the second round to the last. */
-export function varianceReductionFactor(curves) {
+function varianceReductionFactor(curves) {
   return average(curves.map((curve) => (curve.at(-1).variance / curve[1].variance) ** (1 / (curve.length - 2))));
 }
 
-export function varianceOf(values) {
+function varianceOf(values) {
   const middle = average(values);
   return average(values.map((value) => (value - middle) ** 2));
 }

@@ -255,7 +255,7 @@ export function isUnreachable(error: GrpcStatus | PeersterError): boolean {
 }
 
 /** Returns an `UNTRUSTED_SERVER` error if the call failed in the TLS handshake, otherwise undefined. */
-export function explainConnectionFailure(status: GrpcStatus): PeersterError | undefined {
+function explainConnectionFailure(status: GrpcStatus): PeersterError | undefined {
   if (!isUnreachable(status)) return undefined;
   const failure = TLS_FAILURES.find(([pattern]) => pattern.test(status.details));
   return failure && new PeersterError(Status.UNAUTHENTICATED, 'UNTRUSTED_SERVER', failure[1]);

@@ -74,7 +74,7 @@ export async function renewServerCertificate(
  * Loads the CA certificate and key of a directory. Throws INVALID_SETTING if the key is missing or does not match the
  * certificate, because no client would trust the resulting signatures.
  */
-export function loadCertificateAuthority(directory: CertificateDirectory): CertificateAuthority {
+function loadCertificateAuthority(directory: CertificateDirectory): CertificateAuthority {
   if (!directory.has('ca-key.pem'))
     throw invalidSetting(
       `cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's --tls directory`,
@@ -86,7 +86,7 @@ export function loadCertificateAuthority(directory: CertificateDirectory): Certi
 }
 
 /** Returns the private key in a file, after generating a P-256 key if the file does not exist. */
-export function ensurePrivateKey(directory: CertificateDirectory, file: CertificateFile): string {
+function ensurePrivateKey(directory: CertificateDirectory, file: CertificateFile): string {
   if (!directory.has(file)) {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     directory.create(file, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString());

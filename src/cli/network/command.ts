@@ -347,7 +347,7 @@ Exit status:
      datagrams, or an assertion could not be evaluated`;
 
 /** Creates the parser for `peerster network run`. */
-export function createRunParser(io: Io): Parser {
+function createRunParser(io: Io): Parser {
   const parser = new Parser('run')
     .summary('run a network file and check its assertions')
     .description(
@@ -411,7 +411,7 @@ function parseStrategies(text: string): readonly string[] {
 }
 
 /** Creates the parser for `peerster network check`. */
-export function createCheckParser(io: Io): Parser {
+function createCheckParser(io: Io): Parser {
   return new Parser('check')
     .summary('validate a network file')
     .description('Validates a network file and reports every error with its line number. Does not start any nodes.')

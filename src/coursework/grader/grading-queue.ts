@@ -205,7 +205,7 @@ export function createUngradedResult(submission: string): SubmissionResult {
  * @param before The previous result, if this is a retry. The job then includes only the inconclusive parts, unless the
  *   result needs a full rerun.
  */
-export function createJob(
+function createJob(
   { networks, checks, year }: GradingConfig,
   program: ExternalProgram,
   before: SubmissionResult | undefined,

@@ -236,7 +236,7 @@ export const CONTAINER_SECURITY = {
  * Memory request and limit for a node container. An idle node uses 52 MiB. If the limit is below 2 GiB, the node
  * retains fewer messages so that it stays within the limit.
  */
-export const NODE_CONTAINER_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
+const NODE_CONTAINER_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
 
 export const CONTAINER_RESOURCES = {
   requests: { cpu: '20m', memory: NODE_CONTAINER_MEMORY.request },

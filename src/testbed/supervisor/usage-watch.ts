@@ -135,7 +135,7 @@ export function readProcessTree(pid: number): readonly ProcessUsage[] {
  * Counts the processes in a sandbox, including the two bubblewrap processes. This function lists the sandbox's own
  * /proc once, because walking the process tree takes seconds when hundreds of processes are busy.
  */
-export function countSandboxProcesses(pid: number): number {
+function countSandboxProcesses(pid: number): number {
   const [first] = readChildren(pid, [pid]);
   // Until the program has started, the sandbox is still being set up and its /proc lists all processes of the host.
   if (first === undefined || readChildren(first, [first]).length === 0) return 0;

@@ -23,7 +23,7 @@ export const ADDRESS_DIGEST_BYTES = 8;
 export const COUNTER_BYTES = 4;
 const SESSION_ID_BYTES = 4;
 
-export const HELLO_REPLY_BYTES = PREFIX_BYTES + NONCE_BYTES + COOKIE_BYTES + ADDRESS_DIGEST_BYTES + TAG_BYTES;
+const HELLO_REPLY_BYTES = PREFIX_BYTES + NONCE_BYTES + COOKIE_BYTES + ADDRESS_DIGEST_BYTES + TAG_BYTES;
 /** Size of a hello without its cluster header. With the shortest header, a hello is as large as its reply. */
 export const HELLO_BODY_BYTES = HELLO_REPLY_BYTES - 4;
 export const CONFIRMATION_HEADER_BYTES = PREFIX_BYTES + 2 * NONCE_BYTES + COOKIE_BYTES + 1 + COUNTER_BYTES;

@@ -365,7 +365,7 @@ export interface LoadedSweep {
 /**
  * Reads a network file and builds the scenario for every combination. Throws UsageError if any combination is invalid.
  */
-export async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<LoadedSweep> {
+async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<LoadedSweep> {
   const runs = chooseRuns(flags);
   const parameters = parseParameters(flags.vary, runs);
   const source = await readNetworkText(file, io);

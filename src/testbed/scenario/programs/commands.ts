@@ -159,7 +159,7 @@ interface NodeLaunchOptions {
 }
 
 /** The placeholders of a node command, with their descriptions. */
-export const NODE_PLACEHOLDERS = {
+const NODE_PLACEHOLDERS = {
   ui: 'Port on which the node listens for its client.',
   gossip: 'Gossip address of the node, as ip:port.',
   name: 'Name of the node.',
