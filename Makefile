@@ -4,10 +4,25 @@ SHELL := /bin/sh
 # Directories are listed too, so that deleting or renaming a file triggers a build.
 BUILD_INPUTS := $(shell find src proto clients/typescript/src scripts/build 2>/dev/null) \
 	package.json package-lock.json tsconfig.json
+VENV := .cache/python
+MISSING_LANGUAGES = $(shell node scripts/check/missing-languages.mjs)
+MAKEFLAGS += --no-print-directory
+# The tools already use all cores, and the packages must be installed before the build starts.
+.NOTPARALLEL:
+.DELETE_ON_ERROR:
+
+# The tests use a fixed seed. `make verify` draws a random one.
+ifndef PEERSTER_DEFAULT_SEED
+test test-%: export PEERSTER_DEFAULT_SEED := 1
+endif
+# The type checker, esbuild and the Go compiler are Go programs, which are faster with less garbage collection.
+test test-% check-%: export GOGC ?= 400
+
+include scripts/check/steps.mk scripts/tasks.mk
 
 .PHONY: help
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
 
 .PHONY: run
 # PROGRAM_ONLY prints an introduction during the first install and hides the warning about missing type declarations.
@@ -19,21 +34,23 @@ run: build ## Watch ten nodes gossip in a ring (ARGS=--once runs at full speed a
 build: run-packages dist/peerster.cjs ## Build the program, the library, the web UI and the playground into dist/
 
 .PHONY: test
-test: dev-packages ## Run the static checks and the full test suite
-	@node scripts/check/main.mjs all
+test: dev-packages ## Run the main checks and tests in a few minutes (use before each push)
+	@$(call run-steps,$(TEST_STEPS),,slow extended)
 
-.PHONY: check
-check: dev-packages ## Run the static checks and the unit tests (use before each commit)
-	@node scripts/check/main.mjs quick
+.PHONY: test-all
+test-all: dev-packages ## Run `make test` and then all other checks and tests, as CI does
+	@$(call run-steps,$(ALL_STEPS),RACE=1,extended)
 
 .PHONY: format
 format: dev-packages ## Format the source code and the .proto files
-	@npm run --silent format
+	@$(call for-each-language,format)
 
 .PHONY: generate
 generate: dev-packages ## Regenerate src/gen and the client code from proto/
-	@sh scripts/generate/generate.sh
-	@node scripts/clients/main.mjs generate
+	@$(call for-each-language,generate)
+
+.PHONY: venv
+venv: $(VENV)/installed ## Install the Python client and its test tools into .cache/python
 
 .PHONY: docs
 docs: references ## Regenerate all reference pages and build the documentation site into .cache/site
@@ -44,32 +61,80 @@ docs-serve: docs ## Build the documentation site and serve it at http://localhos
 	@node docs/node_modules/vitepress/bin/vitepress.js preview docs
 
 .PHONY: references
-references: dev-packages build ## Regenerate the reference pages, except those of the clients
+references: dev-build ## Regenerate the reference pages, except those of the clients
 	@node scripts/docs/main.mjs
 
 .PHONY: figures
 figures: need-node ## List the generated figures and studies (FIGURE=name regenerates one)
-	@node scripts/tasks/main.mjs figures '$(FIGURE)' $(ARGS)
+ifeq ($(FIGURE),)
+	$(call reject-args,ARGS requires FIGURE=name. Run "make figures" to list the names)
+	@echo 'Generated figures and studies. Run one with: make figures FIGURE=name [ARGS="..."]'
+	@$(call list-tasks,figure)
+else
+	$(call require-one-of,FIGURE,$(FIGURES))
+	@$(MAKE) figure-$(FIGURE)
+endif
 
 .PHONY: bench
-bench: dev-packages build ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=gossip runs one)
+bench: dev-build ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=gossip runs one)
 	@node bench/run.mjs $(ARGS)
 
 .PHONY: bench-check
-bench-check: dev-packages build ## Run the benchmarks and fail if a result misses its regression guard
+bench-check: dev-build ## Run the benchmarks and fail if a result misses its regression guard
 	@node bench/run.mjs --check $(ARGS)
 
 .PHONY: verify
 verify: need-node ## List the long-running checks (CHECK=name runs one)
-	@node scripts/tasks/main.mjs verify '$(CHECK)' $(ARGS)
+ifeq ($(CHECK),)
+	$(call reject-args,ARGS requires CHECK=name. Run "make verify" to list the names)
+	@echo 'Long-running checks. Run one with: make verify CHECK=name [ARGS="..."]'
+	@$(call list-tasks,verify)
+else
+	$(call require-one-of,CHECK,$(CHECKS))
+	@export PEERSTER_DEFAULT_SEED=$${PEERSTER_DEFAULT_SEED:-$$(node -p 'String(crypto.randomInt(1, 1e9))')}; \
+		echo "Seed of this run: PEERSTER_DEFAULT_SEED=$$PEERSTER_DEFAULT_SEED"; $(MAKE) verify-$(CHECK)
+endif
 
 .PHONY: release
-release: dev-packages build ## Build the npm, Python and Go packages into release/ and test that they install
+release: dev-build venv ## Build the npm, Python and Go packages into release/ and test that they install
 	@node scripts/release/main.mjs
 
 .PHONY: clean
 clean: ## Remove build output, caches and installed packages
 	rm -rf dist release coverage .cache bench-results node_modules docs/node_modules
+
+# Runs the target $(1)-LANGUAGE for each language that is installed.
+define for-each-language
+for language in $(MISSING_LANGUAGES); do echo "SKIP  $(1)-$$language, because the language is not installed"; done
+$(MAKE) $(addprefix $(1)-,$(filter-out $(MISSING_LANGUAGES),typescript python go))
+endef
+
+.PHONY: format-typescript format-python format-go
+format-typescript:
+	@npm run --silent format
+format-python: venv
+	@$(VENV)/bin/ruff check --quiet --fix-only && $(VENV)/bin/ruff format
+format-go:
+	@gofmt -w bench clients examples test
+
+.PHONY: generate-typescript generate-python generate-go
+generate-python: venv
+generate-typescript generate-python generate-go: generate-%:
+	@sh scripts/generate/$*.sh
+	@node scripts/generate/checksums.mjs --record=$*
+
+# uv is ten times faster than pip, but it fails if a mirror is configured only for pip.
+$(VENV)/installed: clients/python/pyproject.toml
+	@echo 'Creating the Python environment …'
+	@python3 -m venv --clear $(VENV)
+	@export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1; $(VENV)/bin/pip install uv==0.13.15 \
+		&& $(VENV)/bin/uv pip install --quiet --python $(VENV) --editable './clients/python[test]' \
+		|| $(VENV)/bin/pip install --no-compile --editable './clients/python[test]'
+	@touch $@
+
+# Installs the test tools first, so that the build includes the type declarations.
+.PHONY: dev-build
+dev-build: dev-packages build
 
 # These targets always run. The script compares package-lock.json with node_modules and installs only if they differ.
 .PHONY: run-packages dev-packages need-node

@@ -1,4 +1,4 @@
-# Spell check for `npm run lint` and `make check`. CONTRIBUTING.md explains the writing style.
+# Spell check for `npm run lint` and `make test-all`. CONTRIBUTING.md explains the writing style.
 version: "0.2"
 language: en-US
 useGitignore: true
@@ -6,7 +6,7 @@ cache:
   useCache: true
   cacheLocation: .cache/cspell
 files:
-  - "**/*.{ts,tsx,mjs,mts,css,html,py,go,rs,sh,proto,md,yaml,yml}"
+  - "**/*.{ts,tsx,mjs,mts,css,html,py,go,rs,sh,proto,md,mk,yaml,yml}"
   - Makefile
 ignorePaths:
   - src/gen

@@ -1,4 +1,4 @@
-# Runs each long-running check in its own job. The list of checks is read from scripts/tasks/catalog.mjs, so a new
+# Runs each long-running check in its own job, with a random seed. The list of checks comes from `make verify`, so a new
 # check is scheduled automatically.
 name: Nightly
 
@@ -23,11 +23,7 @@ jobs:
           persist-credentials: false
       - name: Read the catalog
         id: catalog
-        run: |
-          node --input-type=module >>"$GITHUB_OUTPUT" <<'EOF'
-          import { CATALOG } from './scripts/tasks/catalog.mjs';
-          console.log(`checks=${JSON.stringify(Object.keys(CATALOG.verify.tasks))}`);
-          EOF
+        run: echo "checks=$(make verify | grep -x '[a-z][a-z-]*' | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   verify:
     name: ${{ matrix.check }} ${{ matrix.args }}

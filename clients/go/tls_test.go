@@ -28,7 +28,7 @@ type servers struct {
 }
 
 // TestTLS is not parallel because some subtests change the environment. Subtests that overlap with other suites run
-// only if PEERSTER_THOROUGH is set.
+// only without -short.
 func TestTLS(t *testing.T) {
 	s := servers{directory: t.TempDir(), tokens: filepath.Join(t.TempDir(), "tokens")}
 	s.alice = peerstertest.StartNode(t, "alice", "--tls="+s.directory, "--token-file="+s.tokens)
@@ -41,7 +41,7 @@ func TestTLS(t *testing.T) {
 		"reports why the server rejected the client":         testUnauthenticatedClients,
 		"rejects missing or invalid files before connecting": testInvalidDirectories,
 	}
-	if os.Getenv("PEERSTER_THOROUGH") != "" {
+	if !testing.Short() {
 		tests["connects to a network and its nodes"] = testNetworkOverTLS
 		tests["reports a missing scope"] = testMissingScope
 		tests["resumes a watch until it reaches an untrusted server"] = testWatchOverTLS

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +38,7 @@ type transcript struct {
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	engines := []npb.NetworkEngine{npb.NetworkEngine_NETWORK_ENGINE_EMULATED}
-	if os.Getenv("PEERSTER_THOROUGH") != "" {
+	if !testing.Short() {
 		engines = append(engines, npb.NetworkEngine_NETWORK_ENGINE_LOCAL, npb.NetworkEngine_NETWORK_ENGINE_PROCESSES)
 	}
 	for _, engine := range engines {

@@ -78,7 +78,8 @@ class SearchNode(FileNode):
         key, chunks = (result.metafile_hash, node), result.chunk_map
         if self.found.get(key) != chunks:
             self.found[key] = chunks
-            print(f"FOUND match {result.file_name} at {node} metafile={key[0].hex()} chunks={','.join(map(str, chunks))}")
+            listed = ",".join(map(str, chunks))
+            print(f"FOUND match {result.file_name} at {node} metafile={key[0].hex()} chunks={listed}")
         if self.full is not None and len(chunks) == result.chunk_count:
             self.full.add(key)
             if len(self.full) == ENOUGH:

@@ -5,29 +5,37 @@
 // input has changed since then or if generated code was edited by hand. For a full regeneration, run
 // `make verify CHECK=extended`.
 //
-//   node scripts/generate/checksums.mjs    fails if any generated code is out of date
+//   node scripts/generate/checksums.mjs                     fails if any generated code is out of date
+//   node scripts/generate/checksums.mjs --record=LANGUAGE   records the hash of code that has just been generated
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 
 const CHECKSUMS_PATH = 'scripts/generate/checksums.json';
 const PATHS_BY_LANGUAGE = {
   typescript: [
     ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs', 'scripts/generate/gossip-schema.mjs'],
-    ...['scripts/generate/generate.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
+    ...['scripts/generate/typescript.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
     ...['scripts/generate/flatten-payload.mjs', 'src/gen'],
   ],
   python: [
     'proto/peerster',
-    'scripts/clients/unasync.py',
+    'scripts/generate/python.sh',
+    'scripts/generate/unasync.py',
     ...['aio', 'sync', 'v1', 'v1alpha'].map((name) => `clients/python/src/peerster/${name}`),
   ],
-  go: ['proto/peerster', 'scripts/generate/go.yaml', 'clients/go/peersterv1', 'clients/go/peersterv1alpha'],
+  go: [
+    'proto/peerster',
+    'scripts/generate/go.sh',
+    'scripts/generate/go.yaml',
+    'clients/go/peersterv1',
+    'clients/go/peersterv1alpha',
+  ],
 };
 
 /** Records the current checksum for a language whose code has just been generated. */
-export function recordChecksum(language) {
+function recordChecksum(language) {
   writeFileSync(
     CHECKSUMS_PATH,
     `${JSON.stringify({ ...readChecksums(), [language]: hashOf(PATHS_BY_LANGUAGE[language]) }, undefined, 2)}\n`,
@@ -35,7 +43,7 @@ export function recordChecksum(language) {
 }
 
 /** Returns the languages whose inputs or generated code have changed since the last `make generate`. */
-export function findStaleLanguages() {
+function findStaleLanguages() {
   const checksums = readChecksums();
   return Object.keys(PATHS_BY_LANGUAGE).filter(
     (language) => checksums[language] !== hashOf(PATHS_BY_LANGUAGE[language]),
@@ -56,7 +64,9 @@ function filesIn(path) {
   return names.sort().flatMap((name) => filesIn(join(path, name)));
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+const { record } = parseArgs({ options: { record: { type: 'string' } } }).values;
+if (record !== undefined) recordChecksum(record);
+else {
   const stale = findStaleLanguages();
   if (stale.length > 0) {
     console.error(

@@ -42,6 +42,11 @@ export function checkTool(tool) {
   return spawnSync(program, args).status === 0 ? undefined : describeMissingTool(name, packages);
 }
 
+/** Returns the client languages that are not installed. */
+export function findMissingLanguages() {
+  return /** @type {const} */ (['python', 'go']).filter((language) => checkTool(language) !== undefined);
+}
+
 /**
  * @param {string} name
  * @param {string} packages

@@ -1,13 +1,12 @@
 // Builds the npm, Python and Go packages from the working tree into release/, with the version in package.json. Then
 // installs each package in an empty directory and runs its README example. CONTRIBUTING.md explains how to publish.
 //
-//   node scripts/release/main.mjs      requires a build
+//   node scripts/release/main.mjs      requires `make build venv`
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { printSummary } from '../check/outcomes.mjs';
-import { runCheck, runOrThrow } from '../check/run.mjs';
-import { ensureVirtualEnv } from '../clients/python.mjs';
+import { runOrThrow } from '../lib/run.mjs';
+import { runCheck } from '../lib/run-check.mjs';
 import { checkTool } from '../lib/tools.mjs';
 import { packGo, testGoRelease } from './packages/go.mjs';
 import { packNpm, testNpmPackage } from './packages/npm.mjs';
@@ -29,12 +28,12 @@ async function release() {
   mkdirSync(directory);
   const [npm, wheel] = await Promise.all([
     packNpm(directory),
-    ensureVirtualEnv().then((bin) => packPython(directory, bin)),
+    packPython(directory, resolve('.cache/python/bin')),
     packGo(modules, version),
   ]);
   console.log(`Wrote the packages for version ${version} to release/.`);
   const tests = [testCommand(npm.path), testNpmPackage(npm.path), testWheel(wheel), testGoRelease(modules, version)];
-  process.exitCode = printSummary((await Promise.all(tests)).flat()).status;
+  await Promise.all(tests);
 }
 
 /** Installs the `peerster` command from the tarball into a temporary directory and checks its version. */
@@ -43,7 +42,7 @@ async function testCommand(tarball) {
   try {
     await runOrThrow('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
     const script = `'${prefix}/bin/peerster' --version | grep -q '^${version} '`;
-    return await runCheck('the installed command prints the release version', 'sh', ['-c', script]);
+    await runCheck('the installed command prints the release version', () => runOrThrow('sh', ['-c', script]));
   } finally {
     rmSync(prefix, { recursive: true, force: true });
   }

@@ -11,5 +11,5 @@ const TIMEOUT = '--testTimeout=7200000';
 const { values } = parseArgs({ options: { kills: { type: 'string', default: '100' } } });
 const kills = requirePositiveInteger('--kills', values.kills);
 
-runVitest(['--project=networks', TIMEOUT, 'test/node/storage/log/damage.test.ts'], { PEERSTER_SEEDS: '500' });
-runVitest(['--project=e2e', TIMEOUT, 'test/e2e/kills'], { PEERSTER_SEEDS: '10', PEERSTER_KILLS: kills });
+runVitest([TIMEOUT, 'test/node/storage/log/damage.test.ts'], { PEERSTER_SEEDS: '500' });
+runVitest([TIMEOUT, 'test/e2e/kills'], { PEERSTER_SEEDS: '10', PEERSTER_KILLS: kills });

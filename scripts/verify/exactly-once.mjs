@@ -1,15 +1,13 @@
 // Runs examples/board/trial.py, which kills the processes of the board example at random and checks that every delivery
 // is still counted exactly once.
 //
-//   node scripts/verify/exactly-once.mjs [SECONDS]
+//   node scripts/verify/exactly-once.mjs [SECONDS]   requires `make build venv`
 import { resolve } from 'node:path';
-import { ensureVirtualEnv } from '../clients/python.mjs';
 import { requirePositiveInteger } from '../lib/arguments.mjs';
 import { runStep } from '../lib/run-step.mjs';
 
 for (const seconds of process.argv.slice(2)) requirePositiveInteger('SECONDS', seconds);
-const bin = await ensureVirtualEnv();
-runStep([`${bin}/python`, 'examples/board/trial.py', ...process.argv.slice(2)], {
+runStep(['.cache/python/bin/python', 'examples/board/trial.py', ...process.argv.slice(2)], {
   PEERSTER_PROGRAM: resolve('dist/peerster.cjs'),
   PYTHONPATH: 'clients/python/src',
 });

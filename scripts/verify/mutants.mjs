@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { MUTANTS } from '../../test/mutants/mutants.mjs';
-import { runFunctionCheck } from '../check/function-check.mjs';
-import { printSummary } from '../check/outcomes.mjs';
-import { run, runCheck } from '../check/run.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
+import { run, runOrThrow } from '../lib/run.mjs';
+import { runCheck } from '../lib/run-check.mjs';
 
 const VITEST = 'node_modules/.bin/vitest';
+const RUN = ['run', '--tags-filter=not extended'];
 
 const names = process.argv.slice(2);
 requireKnownNames(
@@ -21,11 +21,9 @@ requireKnownNames(
 const mutants = MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name));
 
 mkdirSync('.cache', { recursive: true });
-const outcomes = [];
-for (const mutant of mutants) outcomes.push(await runFunctionCheck(mutant.name, () => assertDetected(mutant)));
+for (const mutant of mutants) await runCheck(mutant.name, () => assertDetected(mutant));
 const testFiles = new Set(mutants.map(({ testFile }) => testFile));
-outcomes.push(...(await runCheck('the tests pass without a mutant', VITEST, ['run', ...testFiles])));
-process.exit(printSummary(outcomes).status);
+await runCheck('the tests pass without a mutant', () => runOrThrow(VITEST, [...RUN, ...testFiles]));
 
 /**
  * Throws unless a test fails with the mutant. The exit status of Vitest is not enough, because it is also nonzero if
@@ -34,7 +32,7 @@ process.exit(printSummary(outcomes).status);
 async function assertDetected({ name, testFile }) {
   const report = `.cache/mutant-${name}.json`;
   rmSync(report, { force: true });
-  const argv = ['run', '--bail=1', '--reporter=default', '--reporter=json', `--outputFile=${report}`, testFile];
+  const argv = [...RUN, '--bail=1', '--reporter=default', '--reporter=json', `--outputFile=${report}`, testFile];
   const { output } = await run(VITEST, argv, { env: { PEERSTER_MUTANT: name } });
   const isDetected = existsSync(report) && JSON.parse(readFileSync(report, 'utf8')).numFailedTests > 0;
   assert.ok(isDetected, `no test in ${testFile} failed with the mutant\n${output}`);

@@ -1,6 +1,6 @@
 // Runs the randomized network simulations with many more seeds than `make test`, or replays one seed.
 //
-//   node scripts/verify/simulation.mjs [--seeds=1000]   runs seeds 1 to N of the tests that generate whole networks
+//   node scripts/verify/simulation.mjs [--seeds=1000]   runs N seeds of the tests that generate whole networks
 //   node scripts/verify/simulation.mjs --only=disks     runs only one of those tests
 //   node scripts/verify/simulation.mjs --seed=7         replays one seed in every seeded simulation test
 import { readdirSync, readFileSync } from 'node:fs';
@@ -23,18 +23,13 @@ requireKnownNames('--only', values.only ?? [], NETWORK_TESTS);
 const chosen = (values.only ?? NETWORK_TESTS).map((name) => `${DIR}/${name}.test.ts`);
 
 if (values.seed === undefined) {
-  runVitest(['--project=simulation', '--testTimeout=3600000', ...chosen], {
-    PEERSTER_THOROUGH: '1',
+  runVitest(['--testTimeout=3600000', ...chosen], {
     PEERSTER_SEEDS: requirePositiveInteger('--seeds', values.seeds),
   });
 } else {
-  runVitest(
-    ['--project=simulation', '--reporter=verbose', ...(values.only === undefined ? findSeededTests() : chosen)],
-    {
-      PEERSTER_THOROUGH: '1',
-      PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),
-    },
-  );
+  runVitest(['--reporter=verbose', ...(values.only === undefined ? findSeededTests() : chosen)], {
+    PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),
+  });
 }
 
 function findSeededTests() {

@@ -10,8 +10,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { run, runOrThrow } from '../check/run.mjs';
 import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { run, runOrThrow } from '../lib/run.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { values } = parseArgs({

@@ -1,5 +1,4 @@
 // Tests BatchSendMessages on real and emulated nodes.
-// @module-tag real-time
 
 import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests the membership handlers, metrics and library methods on real nodes. test/clients/members.test.ts covers failures
 // in virtual time.
 

@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';

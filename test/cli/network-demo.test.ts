@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import { Node } from '../../clients/typescript/src/node.js';

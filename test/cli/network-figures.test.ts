@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests that every report format shows the same figures for the same runs.
 
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // These tests replace the default ports with unused ones, so they never bind ports 10000 and 10100.
 import { once } from 'node:events';
 import { createServer } from 'node:net';

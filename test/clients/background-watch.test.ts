@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests that foreground waits advance virtual time and that background readers do not.
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';

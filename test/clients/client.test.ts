@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Runs the reference transcript in clients/README.md. The function names refer to the numbered steps of that
 // transcript.
 import { expect, test } from 'vitest';

@@ -65,8 +65,9 @@ describe.each(PAGES)('%s', (path) => {
   });
 
   test('the page mentions only Make targets that exist', () => {
-    const targets = [...read('Makefile').matchAll(/^([a-z-]+):/gm)].map(([, target]) => target as string);
-    const named = [...page.matchAll(/`make ([a-z-]+)/g)].map(([, target]) => target as string);
+    const rules = (read('Makefile') + read('scripts/check/steps.mk')).match(/^[a-z][\w -]*(?=:)/gm) ?? [];
+    const targets = rules.flatMap((rule) => rule.split(' '));
+    const named = [...page.matchAll(/`make ([a-z\d-]+)/g)].map(([, target]) => target as string);
     expect(named.filter((target) => !targets.includes(target))).toEqual([]);
   });
 });

@@ -1,10 +1,9 @@
-// Tests the task catalog in scripts/tasks, which backs Make targets such as `make verify CHECK=name`.
+// Tests scripts/tasks.mk, which backs `make verify CHECK=name` and `make figures FIGURE=name`.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { CATALOG } from '../../scripts/tasks/catalog.mjs';
 import { ROOT } from '../architecture/sources.js';
 
 /** Documentation and source files that may mention a task. */
@@ -15,28 +14,40 @@ const FILES = [
   ),
 ].filter((path) => /\.(md|ts|mjs|yaml|go|py)$/.test(path) && !path.includes('node_modules'));
 
-function runTasks(...args: string[]) {
-  return spawnSync(process.execPath, ['scripts/tasks/main.mjs', ...args], { cwd: ROOT, encoding: 'utf8' });
+const TASKS = readFileSync(join(ROOT, 'scripts/tasks.mk'), 'utf8');
+
+function runMake(...args: string[]) {
+  return spawnSync('make', args, { cwd: ROOT, encoding: 'utf8' });
 }
 
-describe.each(Object.entries(CATALOG))('make %s', (target, { variable, tasks }) => {
-  const names = Object.keys(tasks);
+/** Returns the arguments with which a task starts Node.js. */
+function findScript(name: string): readonly string[] {
+  const [, recipe = ''] = new RegExp(`^\\w+-${name}:.*\\n((?:\\t.*\\n)+)`, 'm').exec(TASKS) ?? [];
+  return /@node ([^$\n]+)/.exec(recipe)?.[1]?.trim().split(' ') ?? [];
+}
+
+describe.each([
+  ['verify', 'CHECK', 'verify'],
+  ['figures', 'FIGURE', 'figure'],
+])('make %s', (target, variable, prefix) => {
+  const names: readonly string[] = TASKS.match(new RegExp(`(?<=^${prefix}-)[^:]+`, 'gm')) ?? [];
 
   test('the Make target lists every task if no task is selected', () => {
-    const { status, stdout } = runTasks(target, '');
+    const { status, stdout } = runMake(target, `${variable}=`);
     expect(status).toBe(0);
-    expect(stdout.match(/^[a-z-]+(?= \()/gm)).toEqual(names);
+    expect(stdout.match(/^[a-z-]+(?=\n {4}\S)/gm)).toEqual(names);
   });
 
   test('the Make target rejects an unknown task and prints the valid names', () => {
-    expect(runTasks(target, 'constructor')).toMatchObject({
+    expect(runMake(target, `${variable}=constructor`)).toMatchObject({
       status: 2,
-      stderr: `invalid ${variable} value "constructor": must be one of ${names.join(', ')}\n`,
+      stderr: expect.stringContaining(`invalid ${variable} value "constructor": must be one of ${names.join(' ')}.`),
     });
   });
 
   test('every task of the Make target refers to an existing script', () => {
-    const paths = Object.values(tasks).flatMap(({ script }) => script.match(/\S+\.(mjs|ts)\b/g) ?? []);
+    const paths = names.flatMap(findScript).filter((argument) => /\.(mjs|ts)$/.test(argument));
+    expect(paths).not.toEqual([]);
     expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
   });
 
@@ -52,8 +63,6 @@ describe.each(Object.entries(CATALOG))('make %s', (target, { variable, tasks }) 
 });
 
 describe('task arguments', () => {
-  const tasks = { ...CATALOG.verify.tasks, ...CATALOG.figures.tasks };
-
   test.each([
     ['checker-accuracy', 'misspelled'],
     ['checker-accuracy', '--concurrency=0'],
@@ -71,7 +80,7 @@ describe('task arguments', () => {
     ['studies', 'misspelled'],
     ['sweep-resume', '--shards=0'],
   ])('%s rejects the argument %s instead of running nothing', (name, argument) => {
-    const args = [...(tasks[name]?.script.split(' ') ?? []), argument];
+    const args = [...findScript(name), argument];
     const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', timeout: 30_000 });
     expect(stderr).toMatch(/^invalid \S+ value "/);
     expect(status).toBe(2);

@@ -6,7 +6,6 @@ import { AttachedEngine } from '../../src/testbed/engines/attached/attached-engi
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
@@ -32,7 +31,9 @@ function open(options: EngineOptions): Promise<AttachedEngine> {
 describe('AttachedEngine', () => {
   testNodeContract(open);
   // The tests in test/testbed/engines/attached cover how settings are sent to an attached node.
-  inThoroughMode(() => testSettingsContract(open));
+  describe('settings', { tags: ['extended'] }, () => {
+    testSettingsContract(open);
+  });
 
   test("AttachedEngine marks a killed node as down, even if the node's state was reset earlier, and reattaches it after a restart", async () => {
     const program = await programs.node('-name=mortal', '-allow-attach', '-output=none');

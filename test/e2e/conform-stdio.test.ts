@@ -1,4 +1,3 @@
-// @module-tag virtual-time
 // Tests the accuracy of the conformance checker on stdio nodes in virtual time. Correct variants of the Go node must
 // pass, and each mutant must violate the expected requirement.
 

@@ -14,7 +14,6 @@ import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-pr
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { sampleUnlessThorough } from '../support/thorough.js';
 import { buildGoNode } from './tools.js';
 
 /**
@@ -47,7 +46,7 @@ function countPassed({ requirements }: ConformanceResult): number {
 }
 
 /**
- * One requirement each for the wire format, private messages, files and search. The default test run checks only these
+ * One requirement each for the wire format, private messages, files and search. `make test-all` checks only these
  * requirements, because each node takes about 0.3 s of CPU time to start.
  */
 const SAMPLE: readonly Requirement[] = ['W5', 'M2', 'F3', 'Q3'];
@@ -55,13 +54,17 @@ const SAMPLE: readonly Requirement[] = ['W5', 'M2', 'F3', 'Q3'];
 /** Mutants that can be detected only on sockets. conform-stdio.test.ts covers the other mutants. */
 const MUTANTS = Object.entries(GO_MUTANTS).filter(([mutant]) => ONLY_ON_SOCKETS.includes(mutant));
 
-test.concurrent("Peerster's own node passes the conformance checks", async ({ expect }) => {
-  const only = new Set(sampleUnlessThorough(REQUIREMENTS, (requirement) => SAMPLE.includes(requirement)));
-  const times = [`-set=ackTimeout=${PROFILE.ack}`, `-antiEntropy=${PROFILE.antiEntropy / 1_000}`];
-  const results = await checkNode([process.execPath, PROGRAM, 'node', ...times].join(' '), '', { only });
-  expect(listFailures(results)).toEqual([]);
-  expect(countPassed(results)).toBeGreaterThanOrEqual(SAMPLE.length);
-});
+for (const { checks, requirements, tags } of [
+  { checks: 'the conformance checks', requirements: SAMPLE, tags: [] },
+  { checks: 'the check of every requirement', requirements: REQUIREMENTS, tags: ['extended'] },
+])
+  test.concurrent(`Peerster's own node passes ${checks}`, { tags }, async ({ expect }) => {
+    const only = new Set(requirements);
+    const times = [`-set=ackTimeout=${PROFILE.ack}`, `-antiEntropy=${PROFILE.antiEntropy / 1_000}`];
+    const results = await checkNode([process.execPath, PROGRAM, 'node', ...times].join(' '), '', { only });
+    expect(listFailures(results)).toEqual([]);
+    expect(countPassed(results)).toBeGreaterThanOrEqual(SAMPLE.length);
+  });
 
 test.concurrent('the conformance checker does not report duplicate search matches if a node also logs a timestamped copy of each output line', async ({
   expect,

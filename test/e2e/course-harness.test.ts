@@ -22,7 +22,6 @@ import { PROGRAM } from '../support/build.js';
 import { courseMetahash, seededBytes } from '../support/bytes.js';
 import { HAS_PROC } from '../support/process-tree.js';
 import { runCommand } from '../support/run-command.js';
-import { IS_THOROUGH } from '../support/thorough.js';
 
 /** Returns the wrapper script for a command, as shown in docs/guides/epfl-course.md. */
 function readWrapper(command: 'node' | 'client'): string {
@@ -221,11 +220,11 @@ describe("compatibility with the course's test harness", () => {
 
 const CHUNK_BYTES = 8_192;
 
-/**
- * Boundary file sizes in bytes, one per run: exactly one chunk, then the course's maximum of 256 chunks. Outside
- * thorough mode, the second size is one chunk plus one byte.
- */
-const SIZES = [CHUNK_BYTES, IS_THOROUGH ? 2_097_152 : CHUNK_BYTES + 1];
+/** Boundary file sizes in bytes, one per run. The course's maximum is 256 chunks. */
+const FILE_SIZES = [
+  { sizes: [CHUNK_BYTES, CHUNK_BYTES + 1], tags: [] },
+  { sizes: [CHUNK_BYTES, 256 * CHUNK_BYTES], tags: ['extended'] },
+];
 
 function resetFileDirectories(): void {
   spawnSync('sh', ['-c', 'rm -rf _SharedFiles _Downloads && mkdir _SharedFiles _Downloads'], {
@@ -233,50 +232,53 @@ function resetFileDirectories(): void {
   });
 }
 
-test(`nodes transfer files in ${SIZES.length} consecutive runs in one working directory without leaking state between runs`, async () => {
-  for (const [run, size] of SIZES.entries()) {
-    resetFileDirectories();
-    const [a, b, c] = (await harness.startLine(['A', 'B', 'C'], '-rtimer=1')).ui;
-    const bytes = seededBytes(size, run);
-    const hash = courseMetahash(bytes);
-    writeFileSync(join(harness.directory, '_SharedFiles', `file${run}`), bytes);
-    expect(await client(a, `-file=file${run}`)).toEqual(SUCCESS);
-    expect(await client(c, `-file=copy${run}`, `-request=${hash}`, '-dest=A')).toEqual(SUCCESS);
-    await harness.grep('C', `RECONSTRUCTED file copy${run}\n`);
-    expect(await client(b, '-keywords=copy,file')).toEqual(SUCCESS);
-    await harness.grep('B', 'SEARCH FINISHED\n');
-    expect(await client(b, `-file=second${run}`, `-request=${hash}`)).toEqual(SUCCESS);
-    await harness.grep('B', `RECONSTRUCTED file second${run}\n`);
-    expect(await harness.stopAll(run % 2 === 0 ? 'SIGTERM' : 'SIGKILL')).toEqual(
-      run % 2 === 0 ? [0, 0, 0] : [null, null, null],
-    );
-    const chunks = Math.ceil(bytes.length / CHUNK_BYTES);
-    const map = Array.from({ length: chunks }, (_, at) => at + 1).join(',');
-    for (const [name, at] of [
-      [`file${run}`, 'A'],
-      [`copy${run}`, 'C'],
-    ])
-      expect(harness.output('B')).toContain(`FOUND match ${name} at ${at} metafile=${hash} chunks=${map}\n`);
-    const progressLines = harness
-      .output('C')
-      .split('\n')
-      .filter((each) => each.startsWith('DOWNLOADING') || each.startsWith('RECONSTRUCTED'));
-    expect(progressLines).toEqual([
-      `DOWNLOADING metafile of copy${run} from A`,
-      ...Array.from({ length: chunks }, (_, at) => `DOWNLOADING copy${run} chunk ${at + 1} from A`),
-      `RECONSTRUCTED file copy${run}`,
-    ]);
-    expect(Buffer.compare(readFileSync(join(harness.directory, '_Downloads', `copy${run}`)), bytes)).toBe(0);
-    expect(readdirSync(join(harness.directory, '_Downloads')).sort()).toEqual([`copy${run}`, `second${run}`]);
-    expect(readdirSync(join(harness.directory, '_SharedFiles'))).toEqual([`file${run}`]);
-    expect(readdirSync(harness.directory).sort()).toEqual([
-      'A.out',
-      'B.out',
-      'C.out',
-      'Peerster',
-      '_Downloads',
-      '_SharedFiles',
-      'client',
-    ]);
-  }
-});
+for (const { sizes, tags } of FILE_SIZES)
+  test(`nodes transfer files of ${sizes.join(' and ')} bytes in consecutive runs in one working directory without leaking state between runs`, {
+    tags,
+  }, async () => {
+    for (const [run, size] of sizes.entries()) {
+      resetFileDirectories();
+      const [a, b, c] = (await harness.startLine(['A', 'B', 'C'], '-rtimer=1')).ui;
+      const bytes = seededBytes(size, run);
+      const hash = courseMetahash(bytes);
+      writeFileSync(join(harness.directory, '_SharedFiles', `file${run}`), bytes);
+      expect(await client(a, `-file=file${run}`)).toEqual(SUCCESS);
+      expect(await client(c, `-file=copy${run}`, `-request=${hash}`, '-dest=A')).toEqual(SUCCESS);
+      await harness.grep('C', `RECONSTRUCTED file copy${run}\n`);
+      expect(await client(b, '-keywords=copy,file')).toEqual(SUCCESS);
+      await harness.grep('B', 'SEARCH FINISHED\n');
+      expect(await client(b, `-file=second${run}`, `-request=${hash}`)).toEqual(SUCCESS);
+      await harness.grep('B', `RECONSTRUCTED file second${run}\n`);
+      expect(await harness.stopAll(run % 2 === 0 ? 'SIGTERM' : 'SIGKILL')).toEqual(
+        run % 2 === 0 ? [0, 0, 0] : [null, null, null],
+      );
+      const chunks = Math.ceil(bytes.length / CHUNK_BYTES);
+      const map = Array.from({ length: chunks }, (_, at) => at + 1).join(',');
+      for (const [name, at] of [
+        [`file${run}`, 'A'],
+        [`copy${run}`, 'C'],
+      ])
+        expect(harness.output('B')).toContain(`FOUND match ${name} at ${at} metafile=${hash} chunks=${map}\n`);
+      const progressLines = harness
+        .output('C')
+        .split('\n')
+        .filter((each) => each.startsWith('DOWNLOADING') || each.startsWith('RECONSTRUCTED'));
+      expect(progressLines).toEqual([
+        `DOWNLOADING metafile of copy${run} from A`,
+        ...Array.from({ length: chunks }, (_, at) => `DOWNLOADING copy${run} chunk ${at + 1} from A`),
+        `RECONSTRUCTED file copy${run}`,
+      ]);
+      expect(Buffer.compare(readFileSync(join(harness.directory, '_Downloads', `copy${run}`)), bytes)).toBe(0);
+      expect(readdirSync(join(harness.directory, '_Downloads')).sort()).toEqual([`copy${run}`, `second${run}`]);
+      expect(readdirSync(join(harness.directory, '_SharedFiles'))).toEqual([`file${run}`]);
+      expect(readdirSync(harness.directory).sort()).toEqual([
+        'A.out',
+        'B.out',
+        'C.out',
+        'Peerster',
+        '_Downloads',
+        '_SharedFiles',
+        'client',
+      ]);
+    }
+  });

@@ -8,7 +8,6 @@ import { ROOT } from '../architecture/sources.js';
 import { copyProgram } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory, newDirectory } from '../support/test-directory.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const { path: directory } = makeTestDirectory();
@@ -31,23 +30,19 @@ function writeNetwork(strategy: string, more = ''): string {
 }
 
 // Each case takes 3 s of CPU time.
-inThoroughMode(() =>
-  test.each([
-    ['in a strategy', ENDLESS, 4],
-    ['before the strategy is exported', '\nwhile (true);\nexport default () => ({});\n', 2],
-  ])(
-    'an infinite loop %s stops the program with an error that gives the line number',
-    async (_place, strategy, line) => {
-      const program = programs.start(['network', 'run', writeNetwork(strategy), '--engine', 'local']);
-      expect(await program.exited).toBe(1);
-      expect(program.stderr).toMatch(
-        new RegExp(
-          `^peerster: \\S*my-strategy\\.ts:${line}: a strategy call did not return after 3 s of CPU time$`,
-          'm',
-        ),
-      );
-    },
-  ),
+test.each([
+  ['in a strategy', ENDLESS, 4],
+  ['before the strategy is exported', '\nwhile (true);\nexport default () => ({});\n', 2],
+])(
+  'an infinite loop %s stops the program with an error that gives the line number',
+  { tags: ['extended'] },
+  async (_place, strategy, line) => {
+    const program = programs.start(['network', 'run', writeNetwork(strategy), '--engine', 'local']);
+    expect(await program.exited).toBe(1);
+    expect(program.stderr).toMatch(
+      new RegExp(`^peerster: \\S*my-strategy\\.ts:${line}: a strategy call did not return after 3 s of CPU time$`, 'm'),
+    );
+  },
 );
 
 test('the processes engine passes parameters to a custom strategy, and an exception in the strategy fails the run', async () => {

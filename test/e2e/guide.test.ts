@@ -10,13 +10,7 @@ import { GUIDE_CHAPTERS } from '../../src/coursework/conformance/requirement.js'
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { sampleUnlessThorough } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
-
-/**
- * The chapters to run. By default only the last chapter runs, because its node includes the code of all other chapters.
- */
-const TESTED_CHAPTERS = sampleUnlessThorough(GUIDE_CHAPTERS, ({ name }) => name === 'search');
 
 const readPage = (name: string) => readFileSync(`${ROOT}docs/guides/write-a-node/${name}.md`, 'utf8');
 
@@ -54,16 +48,17 @@ describe('the guide', requires('python'), () => {
     await talk.stop();
   });
 
-  test.for(TESTED_CHAPTERS)(
-    'the example node from chapter $name of the guide passes its conformance checks and produces the documented output',
-    async ({ name }, { expect }) => {
+  // The node of the last chapter includes the code of all other chapters.
+  for (const { name } of GUIDE_CHAPTERS)
+    test(`the example node from chapter ${name} of the guide passes its conformance checks and produces the documented output`, {
+      tags: name === 'search' ? [] : ['extended'],
+    }, async ({ expect }) => {
       const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
       const conform = new TestProcess('sh', ['-c', `cd '${directory}' && ${command}`], { PATH: path });
       expect(await conform.exited).toBe(0);
       expect(conform.stderr).toBe('');
       expect(conform.stdout).toBe(output);
-    },
-  );
+    });
 });
 
 /** Creates a `peerster` wrapper script in a new directory and returns the directory. */

@@ -11,7 +11,6 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
 
 const { path: directory } = makeTestDirectory();
 
@@ -68,7 +67,7 @@ const LOCK_LOCATIONS = [
   ['a subdirectory with its own lock file', 'bench', ['bench']],
 ] as const;
 
-test.each(sampleUnlessThorough(LOCK_LOCATIONS, ([, lockDirectory]) => lockDirectory !== ''))(
+test.each(LOCK_LOCATIONS)(
   'installing dependencies for %s downloads only tarballs and no package metadata',
   async (_, lockDirectory, args) => {
     const file = packPackage({ name: '@some/thing', version: '1.0.0' });
@@ -113,28 +112,28 @@ function typesIn(root: string): readonly string[] {
   return paths.sort().map((path) => `${path}\n${readFileSync(join(types, path), 'utf8')}`);
 }
 
-inThoroughMode(() =>
-  test('npm pack in a production-only clone downloads only the TypeScript compiler and packs the same type declarations', async () => {
-    const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules/typescript/package.json'), 'utf8')) as {
-      readonly version: string;
-    };
-    const manifest = { name: 'typescript', version, bin: { tsc: 'program.cjs' } };
-    const compiler = `#!/usr/bin/env node
+test('npm pack in a production-only clone downloads only the TypeScript compiler and packs the same type declarations', {
+  tags: ['extended'],
+}, async () => {
+  const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules/typescript/package.json'), 'utf8')) as {
+    readonly version: string;
+  };
+  const manifest = { name: 'typescript', version, bin: { tsc: 'program.cjs' } };
+  const compiler = `#!/usr/bin/env node
     const { spawnSync } = require('node:child_process');
     process.exitCode = spawnSync(${JSON.stringify(join(ROOT, 'node_modules/.bin/tsc'))}, process.argv.slice(2)).status;`;
-    const file = `typescript/-/typescript-${version}.tgz`;
-    const responses: Record<string, Buffer | string> = { [`/npm/${file}`]: packPackage(manifest, compiler) };
-    const { asked: requests, env, close } = await openRegistry(responses);
-    const dist = { tarball: `${env.npm_config_registry}${file}` };
-    responses['/npm/typescript'] = JSON.stringify({
-      name: 'typescript',
-      versions: { [version]: { ...manifest, dist } },
-    });
+  const file = `typescript/-/typescript-${version}.tgz`;
+  const responses: Record<string, Buffer | string> = { [`/npm/${file}`]: packPackage(manifest, compiler) };
+  const { asked: requests, env, close } = await openRegistry(responses);
+  const dist = { tarball: `${env.npm_config_registry}${file}` };
+  responses['/npm/typescript'] = JSON.stringify({
+    name: 'typescript',
+    versions: { [version]: { ...manifest, dist } },
+  });
 
-    const clone = cloneForUsers();
-    await promisify(execFile)('npm', ['pack', '--dry-run'], { cwd: clone, env });
-    close();
-    expect(new Set(requests)).toEqual(new Set(['/npm/typescript', `/npm/${file}`]));
-    expect(typesIn(clone)).toEqual(typesIn(ROOT));
-  }),
-);
+  const clone = cloneForUsers();
+  await promisify(execFile)('npm', ['pack', '--dry-run'], { cwd: clone, env });
+  close();
+  expect(new Set(requests)).toEqual(new Set(['/npm/typescript', `/npm/${file}`]));
+  expect(typesIn(clone)).toEqual(typesIn(ROOT));
+});

@@ -16,7 +16,6 @@ import { decode, encode } from '../../src/wire/codec.js';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { directoryForEachTest } from '../support/test-directory.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -96,34 +95,33 @@ async function flood(socket: Socket, port: number): Promise<void> {
 
 // This test takes about 10 s of CPU time, mostly for garbage collection. test/core/rumors.test.ts covers the eviction
 // of old rumors.
-inThoroughMode(() =>
-  test('a node with a 128 MB heap receives 150 MB of rumors, warns once about eviction and keeps serving', {
-    timeout: 300_000,
-  }, async () => {
-    const [ui, gossip] = (await freePorts(2)) as [number, number];
-    const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small'];
-    // Discard stdout, because the node prints the full text of every rumor.
-    const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    const stderr = text(node.stderr);
-    const socket = createSocket('udp4');
-    try {
-      const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node exited unexpectedly')));
-      await Promise.race([flood(socket, gossip), ended]);
-      const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
-      expect(status).toBe(0);
-      const { resumeToken, oldestOffset } = JSON.parse(lines[0] as string).node as Record<
-        'resumeToken' | 'oldestOffset',
-        string
-      >;
-      expect(decodePosition(resumeToken)).toBe(RUMORS);
-      expect(Number(oldestOffset)).toBeGreaterThan(1);
-      ended.catch(() => {});
-    } finally {
-      node.kill('SIGTERM');
-      socket.close();
-    }
-    expect((await stderr).match(/the log is full/g)).toHaveLength(1);
-  }),
-);
+test('a node with a 128 MB heap receives 150 MB of rumors, warns once about eviction and keeps serving', {
+  tags: ['extended'],
+  timeout: 300_000,
+}, async () => {
+  const [ui, gossip] = (await freePorts(2)) as [number, number];
+  const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small'];
+  // Discard stdout, because the node prints the full text of every rumor.
+  const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const stderr = text(node.stderr);
+  const socket = createSocket('udp4');
+  try {
+    const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node exited unexpectedly')));
+    await Promise.race([flood(socket, gossip), ended]);
+    const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
+    expect(status).toBe(0);
+    const { resumeToken, oldestOffset } = JSON.parse(lines[0] as string).node as Record<
+      'resumeToken' | 'oldestOffset',
+      string
+    >;
+    expect(decodePosition(resumeToken)).toBe(RUMORS);
+    expect(Number(oldestOffset)).toBeGreaterThan(1);
+    ended.catch(() => {});
+  } finally {
+    node.kill('SIGTERM');
+    socket.close();
+  }
+  expect((await stderr).match(/the log is full/g)).toHaveLength(1);
+});

@@ -5,7 +5,6 @@ import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
 
 const { write } = makeTestDirectory();
@@ -87,24 +86,24 @@ assert: [noneLost]
 
   // test/testbed/external/maelstrom.test.ts covers delivery tracking for Maelstrom nodes, and
   // test/cli/network-run.test.ts covers the report of lost messages.
-  inThoroughMode(() =>
-    test('Maelstrom nodes that do not retransmit fail, and the report lists the missing deliveries', async () => {
-      const { stdout, status } = await runNetwork(
-        'once',
-        `${NETWORK}timeout: 4 s\n`,
-        '--interface',
-        'maelstrom',
-        '--node',
-        `${NODE} --once`,
-      );
-      expect(stdout).toMatch(
-        /FAILED {2}no messages lost {2}\([\d.]+%, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
-      );
-      // The outcome is INVALID on an overloaded machine.
-      const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? [];
-      expect(status).toBe(outcome === 'INVALID' ? 3 : 1);
-    }),
-  );
+  test('Maelstrom nodes that do not retransmit fail, and the report lists the missing deliveries', {
+    tags: ['extended'],
+  }, async () => {
+    const { stdout, status } = await runNetwork(
+      'once',
+      `${NETWORK}timeout: 4 s\n`,
+      '--interface',
+      'maelstrom',
+      '--node',
+      `${NODE} --once`,
+    );
+    expect(stdout).toMatch(
+      /FAILED {2}no messages lost {2}\([\d.]+%, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
+    );
+    // The outcome is INVALID on an overloaded machine.
+    const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? [];
+    expect(status).toBe(outcome === 'INVALID' ? 3 : 1);
+  });
 
   test('a Maelstrom node that prints invalid JSON is stopped, and the error quotes the line', async () => {
     const chatty = `${NETWORK}timeout: 60 s\n`;

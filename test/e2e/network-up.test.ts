@@ -3,7 +3,6 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import '../cli/preload-commands.js';
 import { runCommand } from '../support/run-command.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -51,25 +50,25 @@ describe.concurrent('peerster network up', () => {
   });
 
   // test/cli/network-client.test.ts covers the individual commands.
-  inThoroughMode(() =>
-    test('network up keeps running while other commands crash and restart nodes, and exits when the network is deleted', async () => {
-      const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5']);
-      await waitForOutput(run, 'connected in a ring topology');
-      const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
-      const control = async (...args: string[]) =>
-        expect(await runCommand(...args, '--address', address)).toMatchObject({ status: 0, errorLines: [] });
-      await control('network', 'crash', 'n4');
-      await control('send', '--node', 'n5', 'n4 is down');
-      await waitForOutput(run, '"n4 is down"');
-      await control('network', 'restart', 'n4');
-      await control('send', '--node', 'n4', 'n4 is back');
-      await waitForOutput(run, '"n4 is back"');
-      await waitForOutput(run, 'n4:1 reached all 10 nodes');
-      await control('network', 'delete', 'net1');
-      expect(await run.exited, run.stderr).toBe(0);
-      expect(run.stdout).toMatch(/No nodes remain.*\n$/);
-    }),
-  );
+  test('network up keeps running while other commands crash and restart nodes, and exits when the network is deleted', {
+    tags: ['extended'],
+  }, async () => {
+    const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5']);
+    await waitForOutput(run, 'connected in a ring topology');
+    const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
+    const control = async (...args: string[]) =>
+      expect(await runCommand(...args, '--address', address)).toMatchObject({ status: 0, errorLines: [] });
+    await control('network', 'crash', 'n4');
+    await control('send', '--node', 'n5', 'n4 is down');
+    await waitForOutput(run, '"n4 is down"');
+    await control('network', 'restart', 'n4');
+    await control('send', '--node', 'n4', 'n4 is back');
+    await waitForOutput(run, '"n4 is back"');
+    await waitForOutput(run, 'n4:1 reached all 10 nodes');
+    await control('network', 'delete', 'net1');
+    expect(await run.exited, run.stderr).toBe(0);
+    expect(run.stdout).toMatch(/No nodes remain.*\n$/);
+  });
 
   test('network up notices an external heal, prints working command hints and exits with status 0 on Ctrl-C', async () => {
     const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5', '--nodes', '4']);

@@ -22,7 +22,6 @@ import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { type CodeBlock, codeBlocksIn } from '../support/code-blocks.js';
 import { requires } from '../support/requires.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const run = promisify(execFile);
@@ -92,10 +91,11 @@ const STARTS_A_NETWORK = `
 `;
 
 // This test starts nine processes. test/clients/live covers some of the same cases.
-inThoroughMode(() =>
-  test('a script that uses startNode and startNetwork exits and leaves no directories behind, with or without cleanup calls', async () => {
-    const line = `{ topology: 'line', nodes: 2 }`;
-    const output = await runModule(`${STARTS_A_NETWORK}
+test('a script that uses startNode and startNetwork exits and leaves no directories behind, with or without cleanup calls', {
+  tags: ['extended'],
+}, async () => {
+  const line = `{ topology: 'line', nodes: 2 }`;
+  const output = await runModule(`${STARTS_A_NETWORK}
       const left = {
         async 'closed twice'() { const node = await startNode(); await node.close(); await node.close(); return node; },
         async 'deleted but not closed'() { const network = await startNetwork(${line}); await network.delete(); return network; },
@@ -111,12 +111,11 @@ inThoroughMode(() =>
         async 'failed to start'() { await startNetwork({ ...${line}, links: { loss: 7 } }).catch(() => {}); },
       };
       for (const [how, leave] of Object.entries(left)) console.log(how + ': ' + ((await leave())?.program.directory ?? ''));`);
-    const [text, status, ...ended] = output.trimEnd().split('\n');
-    expect([text, status]).toEqual(['hello', '{ n1: 1 }']);
-    expect(ended).toHaveLength(6);
-    expect(ended.filter((one) => existsSync(one.split(': ')[1] as string))).toEqual([]);
-  }),
-);
+  const [text, status, ...ended] = output.trimEnd().split('\n');
+  expect([text, status]).toEqual(['hello', '{ n1: 1 }']);
+  expect(ended).toHaveLength(6);
+  expect(ended.filter((one) => existsSync(one.split(': ')[1] as string))).toEqual([]);
+});
 
 test('the library loads gRPC only if a UIPort is requested, and an open embedded network does not keep the process alive', async () => {
   const output = await runModule(`

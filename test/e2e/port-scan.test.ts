@@ -5,7 +5,6 @@ import { afterEach, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
 import { directoryForEachTest } from '../support/test-directory.js';
-import { IS_THOROUGH } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 /** Flags for `unshare` that create a network namespace with root privileges and kill its processes on exit. */
@@ -50,10 +49,17 @@ test(
   requires('unshare', 'ip', 'perl'),
   async () => {
     const [closed, open] = await Promise.all([
-      scan(IS_THOROUGH ? 65_535 : 10_000), // All default ports are at most 10000.
+      scan(10_000), // All default ports are at most 10000.
       scan(10_000, `-UIAddr=${NODE}`, `-tls=${directory}`, '-GUIPort=8080', `-gossipAddr=${NODE}:${GOSSIP_PORT}`),
     ]);
     expect(closed).toEqual({ tcp: [], udp: false });
     expect(open).toEqual({ tcp: [8_080, 10_000], udp: true });
   },
 );
+
+test('a scan of all 65,535 ports finds none with the default flags', {
+  tags: ['extended'],
+  ...requires('unshare', 'ip', 'perl'),
+}, async () => {
+  expect(await scan(65_535)).toEqual({ tcp: [], udp: false });
+});

@@ -10,7 +10,6 @@ import { PROGRAM } from '../support/build.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
 import { newDirectory } from '../support/test-directory.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
 import { testSocketContract } from '../testbed/engines/socket-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
@@ -25,10 +24,10 @@ const startedHere = () => descendantsOf(process.pid).filter((pid) => !others.inc
 const open = (options: EngineOptions) => ProcessEngine.open(withShortPeriods(options), createLauncher);
 
 describe('ProcessEngine', () => {
-  // These contract tests run only in thorough mode, because this engine shares its socket code with the local engine
+  // These contract tests are extended tests, because this engine shares its socket code with the local engine
   // and its node code with the attached engine. test/testbed/engines/processes/processes.test.ts covers how settings
   // reach a process.
-  inThoroughMode(() => {
+  describe('contracts', { tags: ['extended'] }, () => {
     testSocketContract(open);
     testNodeContract(open, { keepsMemory: false });
     testSettingsContract(open);

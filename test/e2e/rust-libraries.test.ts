@@ -1,4 +1,5 @@
 // Builds and runs the examples that wrap third-party Rust gossip libraries (foca and iroh-gossip).
+// @module-tag extended
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -8,13 +9,6 @@ import { ENGINE_BY_INTERFACE } from '../../src/testbed/scenario/programs/externa
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
-import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
-
-/** Interfaces to test. The sockets interface runs only in `make verify CHECK=extended`. */
-const CONNECTIONS = sampleUnlessThorough(['stdio', 'sockets'] as const, (connection) => connection === 'stdio');
-
-/** Test timeout, in milliseconds. The first build downloads and compiles the Rust dependencies. */
-const TIMEOUT_MS = 900_000;
 
 /** Runs an example's network file once, with its nodes connected through the given interface. */
 async function runExample(example: string, connection: 'stdio' | 'sockets'): Promise<ScenarioRun | undefined> {
@@ -28,9 +22,9 @@ async function runExample(example: string, connection: 'stdio' | 'sockets'): Pro
   return (await runScenarioRepeatedly({ ...file, programs, engine }, { engine, seed: 1, runs: 1 })).runs[0];
 }
 
-test.each(CONNECTIONS)(
+test.each(['stdio', 'sockets'] as const)(
   'the members of examples/foca detect every join and failure over %s',
-  { ...requires('cargo'), timeout: TIMEOUT_MS },
+  requires('cargo'),
   async (connection) => {
     const run = await runExample('foca', connection);
     // The six rumors are three joins and three failures. Members discovered during the warm-up are not counted.
@@ -40,14 +34,9 @@ test.each(CONNECTIONS)(
   },
 );
 
-inThoroughMode(() =>
-  test('examples/iroh-gossip delivers every message to every node', {
-    ...requires('cargo'),
-    timeout: TIMEOUT_MS,
-  }, async () => {
-    expect(await runExample('iroh-gossip', 'stdio')).toMatchObject({
-      report: { rumors: 200, residue: 0 },
-      assertionResults: [{ passed: true }],
-    });
-  }),
-);
+test('examples/iroh-gossip delivers every message to every node', requires('cargo'), async () => {
+  expect(await runExample('iroh-gossip', 'stdio')).toMatchObject({
+    report: { rumors: 200, residue: 0 },
+    assertionResults: [{ passed: true }],
+  });
+});

@@ -7,7 +7,6 @@ import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
@@ -48,21 +47,21 @@ end: 4 s
   }
 
   // sandbox-escape.test.ts covers the process limit in isolation.
-  inThoroughMode(() =>
-    test('the process limit stops a fork bomb, no violations are reported for correct nodes, and everything is cleaned up', async () => {
-      const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
-      const run = start('--json');
-      expect(await measurePeakProcesses(run)).toBeLessThan(60 + 50);
-      expect(await run.exited).toBe(1);
-      const [{ result }] = JSON.parse(run.stdout).runs;
-      expect(result.failures[0]).toMatch(/^n1 exited: exceeded the limit of 60 processes and threads/);
-      expect(result.violations.filter(({ node }: { node: string }) => node !== 'n1')).toEqual([]);
-      expect([descendantsOf(process.pid).filter((pid) => !before.includes(pid)), readdirSync(temporary)]).toEqual([
-        [],
-        [],
-      ]);
-    }),
-  );
+  test('the process limit stops a fork bomb, no violations are reported for correct nodes, and everything is cleaned up', {
+    tags: ['extended'],
+  }, async () => {
+    const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
+    const run = start('--json');
+    expect(await measurePeakProcesses(run)).toBeLessThan(60 + 50);
+    expect(await run.exited).toBe(1);
+    const [{ result }] = JSON.parse(run.stdout).runs;
+    expect(result.failures[0]).toMatch(/^n1 exited: exceeded the limit of 60 processes and threads/);
+    expect(result.violations.filter(({ node }: { node: string }) => node !== 'n1')).toEqual([]);
+    expect([descendantsOf(process.pid).filter((pid) => !before.includes(pid)), readdirSync(temporary)]).toEqual([
+      [],
+      [],
+    ]);
+  });
 
   test('killing a sandboxed run with SIGKILL leaves no processes or temporary files behind', async () => {
     const run = start();

@@ -7,13 +7,12 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ExternalPrograms } from '../../src/testbed/external/build/external-programs.js';
 import { ROOT } from '../architecture/sources.js';
 import { shellProgram } from '../support/external-program.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
-import { inThoroughMode } from '../support/thorough.js';
 import { encodeZip } from '../support/zip-file.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -199,7 +198,7 @@ func main() {
 );
 
 // test/testbed/external/build/recipes.test.ts covers the fetch and build commands for each language.
-inThoroughMode(() => {
+describe('submissions in other languages', { tags: ['extended'] }, () => {
   test.concurrent(
     "a Python submission's dependencies are installed from wheels without running its code, and its nodes exchange messages",
     requires('python'),

@@ -6,8 +6,15 @@ const CACHE = `${ROOT}.cache`;
 
 const GRPCURL = 'v1.9.4';
 
-/** Builds grpcurl with Go, unless it is already cached, and returns the path of the executable. */
-export function buildGrpcurl(): string {
+/** Returns the path of the grpcurl on the PATH, or undefined if there is none. */
+export function findInstalledGrpcurl(): string | undefined {
+  return spawnSync('sh', ['-c', 'command -v grpcurl'], { encoding: 'utf8' }).stdout.trim() || undefined;
+}
+
+/** Returns the path of grpcurl. If grpcurl is neither installed nor cached, builds it with Go. */
+export function ensureGrpcurl(): string {
+  const installed = findInstalledGrpcurl();
+  if (installed !== undefined) return installed;
   const GOBIN = `${CACHE}/grpcurl-${GRPCURL}`;
   const path = `${GOBIN}/grpcurl`;
   if (!existsSync(path))

@@ -1,5 +1,4 @@
 // Checks that simulations behave the same in worker processes as in the command's own process.
-// @module-tag real-time
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

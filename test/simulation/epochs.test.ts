@@ -6,7 +6,6 @@ import { settings } from '../../src/core/protocol/settings.js';
 import { linksBetween } from '../support/graphs.js';
 import { entryAt } from '../support/messages.js';
 import { Simulator } from '../support/simulator.js';
-import { IS_THOROUGH } from '../support/thorough.js';
 
 const DISKS = {
   syncLatency: { min: 1, max: 1 },
@@ -45,30 +44,37 @@ function measureIdleBytes(network: Simulator): number {
   return sent() - before;
 }
 
-const RESTARTS = IS_THOROUGH ? 1_000 : 100;
+for (const { restarts, tags } of [
+  { restarts: 100, tags: ['slow'] },
+  { restarts: 1_000, tags: ['extended'] },
+])
+  test(`${restarts} restarts do not increase idle traffic`, { tags }, () => {
+    const network = openLine('tree');
+    for (const node of [0, 1, 2]) network.publish(node, 'hello');
+    const baseline = measureIdleBytes(network);
+    for (let run = 1; run <= restarts; run++) {
+      restartAndPublish(network, [`${run}`]);
+      if (run !== 10 && run !== restarts) continue;
+      expect(measureIdleBytes(network), `${run} restarts`).toBeLessThanOrEqual(baseline);
+    }
+    expect([0, 1, 2].map((node) => network.node(node).log.end)).toEqual(new Array(3).fill(restarts + 3));
+  });
 
-test(`${RESTARTS} restarts do not increase idle traffic`, () => {
-  const network = openLine('tree');
-  for (const node of [0, 1, 2]) network.publish(node, 'hello');
-  const baseline = measureIdleBytes(network);
-  for (let run = 1; run <= RESTARTS; run++) {
-    restartAndPublish(network, [`${run}`]);
-    if (run !== 10 && run !== RESTARTS) continue;
-    expect(measureIdleBytes(network), `${run} restarts`).toBeLessThanOrEqual(baseline);
-  }
-  expect([0, 1, 2].map((node) => network.node(node).log.end)).toEqual(new Array(3).fill(RESTARTS + 3));
-});
-
-test.each(['tree', 'mongering'] as const)(
-  'with %s, a late node receives many epochs in order without gaps',
-  (strategy) => {
-    const network = openLine(strategy, DISKS);
-    network.stopNode(2);
-    const runs = Array.from({ length: IS_THOROUGH ? 1_000 : 120 }, (_, run) => [`${run}a`, `${run}b`]);
-    for (const texts of runs) restartAndPublish(network, texts);
-    network.startNode(2, 'lost');
-    const { log } = network.node(2);
-    network.runUntil(() => log.end >= runs.flat().length, 30_000);
-    expect(Array.from({ length: log.end }, (_, position) => entryAt(log, position).text)).toEqual(runs.flat());
-  },
-);
+for (const { epochs, tags } of [
+  { epochs: 120, tags: ['slow'] },
+  { epochs: 1_000, tags: ['extended'] },
+])
+  test.each(['tree', 'mongering'] as const)(
+    `with %s, a late node receives ${epochs} epochs in order without gaps`,
+    { tags },
+    (strategy) => {
+      const network = openLine(strategy, DISKS);
+      network.stopNode(2);
+      const runs = Array.from({ length: epochs }, (_, run) => [`${run}a`, `${run}b`]);
+      for (const texts of runs) restartAndPublish(network, texts);
+      network.startNode(2, 'lost');
+      const { log } = network.node(2);
+      network.runUntil(() => log.end >= runs.flat().length, 30_000);
+      expect(Array.from({ length: log.end }, (_, position) => entryAt(log, position).text)).toEqual(runs.flat());
+    },
+  );

@@ -13,10 +13,14 @@ import { loadExampleStrategy, type RoundBasedResult, simulateRounds } from '../.
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { openSimulator, type Simulator } from '../support/simulator.js';
-import { IS_THOROUGH } from '../support/thorough.js';
 
-/** Network sizes. `make test` uses smaller networks, in which the same results hold. */
-const NODES = IS_THOROUGH ? { pull: 300, hyParView: 300, plumtree: 1_000 } : { pull: 60, hyParView: 80, plumtree: 200 };
+/** Returns the variants of a test for a small and a large network. The same results hold in both. */
+function networkSizes(small: number, large: number) {
+  return [
+    { nodes: small, tags: ['slow'] },
+    { nodes: large, tags: ['extended'] },
+  ];
+}
 
 /** Runs a strategy with seeds 1 to `seeds` and returns the mean of each metric. */
 function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): RoundBasedResult {
@@ -33,18 +37,22 @@ describe('push-pull', () => {
   });
 });
 
-test.each(DEMERS_COUNTER.slice(1, 2))(
-  'rumor mongering with feedback and a counter (k = $k) reproduces the residue, traffic and delay in table 1 of Demers et al.',
-  async ({ k, ...published }) => {
-    const runs = IS_THOROUGH ? 5 : 1;
-    // The tolerances are at least two standard deviations of the mean of the runs. The seeds are fixed.
-    const scale = Math.sqrt(5 / runs);
-    const measured = meansOf(await loadExampleStrategy(`counter.ts?k=${k}`), 1_000, runs, 12);
-    expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01 * scale);
-    expect(Math.abs(measured.traffic - published.traffic)).toBeLessThan(0.15 * scale);
-    expect(Math.abs(measured.last - published.last)).toBeLessThan(1.5 * scale);
-  },
-);
+for (const { runs, tags } of [
+  { runs: 1, tags: ['slow'] },
+  { runs: 5, tags: ['extended'] },
+])
+  test.each(DEMERS_COUNTER.slice(1, 2))(
+    `rumor mongering with feedback and a counter (k = $k) reproduces the residue, traffic and delay in table 1 of Demers et al. (runs: ${runs})`,
+    { tags },
+    async ({ k, ...published }) => {
+      // The tolerances are at least two standard deviations of the mean of the runs. The seeds are fixed.
+      const scale = Math.sqrt(5 / runs);
+      const measured = meansOf(await loadExampleStrategy(`counter.ts?k=${k}`), 1_000, runs, 12);
+      expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01 * scale);
+      expect(Math.abs(measured.traffic - published.traffic)).toBeLessThan(0.15 * scale);
+      expect(Math.abs(measured.last - published.last)).toBeLessThan(1.5 * scale);
+    },
+  );
 
 /** A random 5-regular graph of Plumtree nodes, in which node 0 publishes. */
 class PlumtreeNetwork {
@@ -101,38 +109,45 @@ async function runExample(name: string, ...changes: readonly string[]): Promise<
 }
 
 describe('the pull strategy with a counter', () => {
-  test('the pull strategy leaves as many nodes unreached and sends as much traffic with 70 ms rounds as with 1,000 ms rounds', async () => {
-    const [short, long] = await Promise.all(
-      [70, 1_000].map((cycle) =>
-        runExample(
-          'pull.yaml',
-          `nodes=${NODES.pull}`,
-          '.k=2',
-          `.cycle=${cycle}`,
-          `warmUp=${14 * cycle}ms`,
-          `end=${30 * cycle}ms`,
+  for (const { nodes, tags } of networkSizes(60, 300))
+    test(`the pull strategy leaves as many nodes unreached and sends as much traffic with 70 ms rounds as with 1,000 ms rounds (${nodes} nodes)`, {
+      tags,
+    }, async () => {
+      const [short, long] = await Promise.all(
+        [70, 1_000].map((cycle) =>
+          runExample(
+            'pull.yaml',
+            `nodes=${nodes}`,
+            '.k=2',
+            `.cycle=${cycle}`,
+            `warmUp=${14 * cycle}ms`,
+            `end=${30 * cycle}ms`,
+          ),
         ),
-      ),
-    );
-    const [ofShort = 0, ofLong = 0] = [short, long].map((summary) => summary?.numbers.rumorsPerDelivery);
-    expect(Math.abs(ofShort / ofLong - 1)).toBeLessThan(0.02);
-    expect(short?.numbers.residue).toBe(long?.numbers.residue);
-  });
+      );
+      const [ofShort = 0, ofLong = 0] = [short, long].map((summary) => summary?.numbers.rumorsPerDelivery);
+      expect(Math.abs(ofShort / ofLong - 1)).toBeLessThan(0.02);
+      expect(short?.numbers.residue).toBe(long?.numbers.residue);
+    });
 });
 
 describe('HyParView', () => {
-  test('HyParView gives nearly every node an in-degree of five and a full passive view', async () => {
-    const { measures, numbers } = await runExample('hyparview.yaml', `nodes=${NODES.hyParView}`, 'timeline=[]');
-    expect(measures['in_degree']).toMatchObject({ median: 5 });
-    expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);
-    expect(measures['passive']?.mean).toBeGreaterThan(29.9);
-    expect(numbers.residue).toBe(0);
-  });
+  for (const { nodes, tags } of networkSizes(80, 300))
+    test(`HyParView gives nearly every node an in-degree of five and a full passive view (${nodes} nodes)`, {
+      tags,
+    }, async () => {
+      const { measures, numbers } = await runExample('hyparview.yaml', `nodes=${nodes}`, 'timeline=[]');
+      expect(measures['in_degree']).toMatchObject({ median: 5 });
+      expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);
+      expect(measures['passive']?.mean).toBeGreaterThan(29.9);
+      expect(numbers.residue).toBe(0);
+    });
 
-  test('HyParView reaches all surviving nodes after half of the nodes crash', async () => {
-    const { numbers } = await runExample('hyparview.yaml', `nodes=${NODES.hyParView}`);
-    expect(numbers.residue).toBe(0);
-  });
+  for (const { nodes, tags } of networkSizes(80, 300))
+    test(`HyParView reaches all surviving nodes after half of the nodes crash (${nodes} nodes)`, { tags }, async () => {
+      const { numbers } = await runExample('hyparview.yaml', `nodes=${nodes}`);
+      expect(numbers.residue).toBe(0);
+    });
 });
 
 describe('the peer sampling service', () => {
@@ -155,15 +170,17 @@ describe('the peer sampling service', () => {
 });
 
 describe('Plumtree', () => {
-  test('Plumtree sends no duplicates after the first rumor has built the tree', async () => {
-    const network = new PlumtreeNetwork(NODES.plumtree, await loadExampleStrategy('plumtree.ts'));
-    expect(
-      network.publish().redundancy,
-      'the first rumor is flooded over the other four links of each node',
-    ).toBeCloseTo(3, 1);
-    for (let rumor = 2; rumor <= 5; rumor++)
-      expect(network.publish()).toEqual({ reached: NODES.plumtree - 1, redundancy: 0 });
-  });
+  for (const { nodes, tags } of networkSizes(200, 1_000))
+    test(`Plumtree sends no duplicates after the first rumor has built the tree (${nodes} nodes)`, {
+      tags,
+    }, async () => {
+      const network = new PlumtreeNetwork(nodes, await loadExampleStrategy('plumtree.ts'));
+      expect(
+        network.publish().redundancy,
+        'the first rumor is flooded over the other four links of each node',
+      ).toBeCloseTo(3, 1);
+      for (let rumor = 2; rumor <= 5; rumor++) expect(network.publish()).toEqual({ reached: nodes - 1, redundancy: 0 });
+    });
 
   test('Plumtree repairs its tree without anti-entropy after 10% of the nodes crash', async () => {
     const network = new PlumtreeNetwork(200, await loadExampleStrategy('plumtree.ts'));

@@ -8,7 +8,6 @@ import { bundle, encode } from '../../src/wire/codec.js';
 import { cut } from '../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { ring } from '../support/ring.js';
-import { sampleUnlessThorough } from '../support/thorough.js';
 
 /** Number of origins. Their version vector is too large for one datagram. */
 const ORIGINS = 5_000;
@@ -43,41 +42,42 @@ function areInSync(nodes: readonly MemoryNode[]): boolean {
   );
 }
 
-const STRATEGIES = sampleUnlessThorough(['mongering', 'tree'] as const, (strategy) => strategy === 'tree');
+for (const strategy of ['mongering', 'tree'] as const)
+  describe(`four nodes with 5,000 origins and the ${strategy} strategy`, {
+    tags: [strategy === 'tree' ? 'slow' : 'extended'],
+  }, () => {
+    let network: MemoryNetwork;
+    let nodes: readonly MemoryNode[];
+    beforeAll(() => {
+      network = new MemoryNetwork(1);
+      nodes = ring(network, NODES, {}, BUILT_IN_STRATEGIES[strategy]);
+      network.run(2_000);
+      injectRumors(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
+      network.run(20_000);
+    }, 600_000); // Like the tests, the setup runs at low CPU priority.
 
-describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (strategy) => {
-  let network: MemoryNetwork;
-  let nodes: readonly MemoryNode[];
-  beforeAll(() => {
-    network = new MemoryNetwork(1);
-    nodes = ring(network, NODES, {}, BUILT_IN_STRATEGIES[strategy]);
-    network.run(2_000);
-    injectRumors(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
-    network.run(20_000);
-  }, 600_000); // Like the tests, the setup runs at low CPU priority.
+    /** Advances time by `ms` and returns the total number of bytes that the nodes sent. */
+    function bytesWithin(ms: number): number {
+      const before = bytesOut(nodes);
+      network.run(ms);
+      return bytesOut(nodes) - before;
+    }
 
-  /** Advances time by `ms` and returns the total number of bytes that the nodes sent. */
-  function bytesWithin(ms: number): number {
-    const before = bytesOut(nodes);
-    network.run(ms);
-    return bytesOut(nodes) - before;
-  }
+    test('each idle node sends at most 150 bytes per second, including headers', () => {
+      expect(nodes.map(({ node }) => node.log.end)).toEqual(nodes.map(() => ORIGINS));
+      const rate = bytesWithin(30_000) / 30 / NODES;
+      expect(rate).toBeLessThanOrEqual(150);
+      expect(rate).toBeGreaterThan(0);
+    });
 
-  test('each idle node sends at most 150 bytes per second, including headers', () => {
-    expect(nodes.map(({ node }) => node.log.end)).toEqual(nodes.map(() => ORIGINS));
-    const rate = bytesWithin(30_000) / 30 / NODES;
-    expect(rate).toBeLessThanOrEqual(150);
-    expect(rate).toBeGreaterThan(0);
+    test('nodes converge within 20 s after a partition during which 2,000 origins published rumors', () => {
+      const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
+      injectRumors(network, nodes[0] as MemoryNode, 2, 0, 1_000);
+      injectRumors(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
+      network.run(20_000);
+      heal();
+      // For comparison, exchanging partial version vectors without fingerprints took 29 s and 1.8 to 2 MB.
+      expect(bytesWithin(20_000)).toBeLessThan(1_700_000);
+      expect(areInSync(nodes)).toBe(true);
+    });
   });
-
-  test('nodes converge within 20 s after a partition during which 2,000 origins published rumors', () => {
-    const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
-    injectRumors(network, nodes[0] as MemoryNode, 2, 0, 1_000);
-    injectRumors(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
-    network.run(20_000);
-    heal();
-    // For comparison, exchanging partial version vectors without fingerprints took 29 s and 1.8 to 2 MB.
-    expect(bytesWithin(20_000)).toBeLessThan(1_700_000);
-    expect(areInSync(nodes)).toBe(true);
-  });
-});

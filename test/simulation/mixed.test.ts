@@ -7,7 +7,6 @@ import { cut } from '../support/cut.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
-import { sampleUnlessThorough } from '../support/thorough.js';
 
 /** A node implementation. `tree` is a Peerster node with extensions that uses the `tree` strategy. */
 type Kind = 'extended' | 'tree' | 'plain' | 'course' | 'reference';
@@ -108,9 +107,8 @@ function byOrigin(texts: readonly string[]): readonly string[][] {
   return EXPECTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
 }
 
-describe.each(sampleUnlessThorough(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
-  'a ten-node network of $kinds',
-  ({ kinds }) => {
+for (const kinds of MIXTURES)
+  describe(`a ten-node network of ${kinds.join(', ')}`, { tags: [kinds.length > 2 ? 'slow' : 'extended'] }, () => {
     test('every node delivers each message once and in order after packet loss, duplication, reordering and a partition', () => {
       for (const seed of seeds(1)) {
         const { members, hasConverged } = simulate(seed, kinds);
@@ -118,5 +116,4 @@ describe.each(sampleUnlessThorough(MIXTURES, ({ length }) => length > 2).map((ki
         for (const { texts } of members) expect(byOrigin(texts()), replayHint(seed)).toEqual(EXPECTED);
       }
     });
-  },
-);
+  });

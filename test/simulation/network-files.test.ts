@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
-import { sampleUnlessThorough } from '../support/thorough.js';
 
 /**
  * The expected digest of each example with seed 1. Any change in protocol behavior changes the digests. If that is
@@ -19,9 +18,10 @@ const FILES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.yaml'));
 const LARGE =
   /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
 
-test.each(sampleUnlessThorough(FILES, (name) => !LARGE.test(name)))(
-  'the example network %s passes its assertions and reproduces the recorded hash of its run',
-  async (file) => {
+for (const file of FILES)
+  test(`the example network ${file} passes its assertions and reproduces the recorded hash of its run`, {
+    tags: LARGE.test(file) ? ['extended'] : [],
+  }, async () => {
     const { lines } = await runCommand(
       'network',
       'run',
@@ -39,5 +39,4 @@ test.each(sampleUnlessThorough(FILES, (name) => !LARGE.test(name)))(
       /^p(eer-sampling|ush-sum)/.test(file) ? '\nfinal value across nodes ' : 'assertions\n  passed ',
     );
     expect(text).not.toContain('FAILED');
-  },
-);
+  });

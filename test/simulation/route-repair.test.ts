@@ -10,7 +10,6 @@ import { linksBetween } from '../support/graphs.js';
 import { entryAt } from '../support/messages.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { Simulator } from '../support/simulator.js';
-import { IS_THOROUGH } from '../support/thorough.js';
 
 type Link = readonly [number, number];
 
@@ -63,36 +62,44 @@ function randomLinks(nodes: number, random: Random): Link[] {
 }
 
 describe('route repair', () => {
-  test('after random restarts, a private message to any node within the hop limit arrives exactly once', () => {
-    for (const seed of seeds(IS_THOROUGH ? 1_000 : 25)) {
-      const random = new Random(seed).fork('route repair');
-      const nodes = 3 + random.below(22);
-      const links = randomLinks(nodes, random);
-      const network = open(nodes, links, seed, (from, to) => 1 + ((seed + 7 * (from + to) + from * to) % 40));
-      for (let step = 0; step < 20; step++) {
-        network.run(random.below(1_500));
-        const node = random.below(nodes);
-        if (!network.isNodeUp(node)) network.startNode(node, random.chance(0.5) ? 'kept' : 'lost');
-        else if (random.chance(0.5)) network.stopNode(node);
-        else if (network.node(node).isSettled) network.publish(node, `rumor ${step}`);
+  for (const { count, tags } of [
+    { count: 25, tags: ['slow'] },
+    { count: 1_000, tags: ['extended'] },
+  ])
+    test(`after random restarts, a private message to any node within the hop limit arrives exactly once (${count} seeds)`, {
+      tags,
+    }, () => {
+      for (const seed of seeds(count)) {
+        const random = new Random(seed).fork('route repair');
+        const nodes = 3 + random.below(22);
+        const links = randomLinks(nodes, random);
+        const network = open(nodes, links, seed, (from, to) => 1 + ((seed + 7 * (from + to) + from * to) % 40));
+        for (let step = 0; step < 20; step++) {
+          network.run(random.below(1_500));
+          const node = random.below(nodes);
+          if (!network.isNodeUp(node)) network.startNode(node, random.chance(0.5) ? 'kept' : 'lost');
+          else if (random.chance(0.5)) network.stopNode(node);
+          else if (network.node(node).isSettled) network.publish(node, `rumor ${step}`);
+        }
+        // Some nodes stay down, so that routes lose their next hops for good.
+        for (let node = 0; node < nodes; node++)
+          if (random.chance(0.85)) network.startNode(node, random.chance(0.5) ? 'kept' : 'lost');
+        network.run(10_000);
+        const sent: { to: number; text: string }[] = [];
+        for (let count = 0; count < 8; count++) {
+          const [from, to] = [random.below(nodes), random.below(nodes)];
+          if (from === to || !network.isNodeUp(from)) continue;
+          if ((distances(network, links, from).get(to) ?? Number.POSITIVE_INFINITY) > DEFAULT_SETTINGS.hopLimit)
+            continue;
+          const text = `message ${count} from n${from + 1} to n${to + 1}`;
+          expect(send(network, from, to, text), `${text}; ${replayHint(seed)}`).toBe(true);
+          sent.push({ to, text });
+        }
+        network.run(12_000);
+        for (const { to, text } of sent)
+          expect(countReceived(network, to, text), `${text}; ${replayHint(seed)}`).toBe(1);
       }
-      // Some nodes stay down, so that routes lose their next hops for good.
-      for (let node = 0; node < nodes; node++)
-        if (random.chance(0.85)) network.startNode(node, random.chance(0.5) ? 'kept' : 'lost');
-      network.run(10_000);
-      const sent: { to: number; text: string }[] = [];
-      for (let count = 0; count < 8; count++) {
-        const [from, to] = [random.below(nodes), random.below(nodes)];
-        if (from === to || !network.isNodeUp(from)) continue;
-        if ((distances(network, links, from).get(to) ?? Number.POSITIVE_INFINITY) > DEFAULT_SETTINGS.hopLimit) continue;
-        const text = `message ${count} from n${from + 1} to n${to + 1}`;
-        expect(send(network, from, to, text), `${text}; ${replayHint(seed)}`).toBe(true);
-        sent.push({ to, text });
-      }
-      network.run(12_000);
-      for (const { to, text } of sent) expect(countReceived(network, to, text), `${text}; ${replayHint(seed)}`).toBe(1);
-    }
-  }, 600_000);
+    });
 
   test('a private message crosses a relay that restarted without its state', () => {
     for (const seed of seeds(10)) {

@@ -13,7 +13,6 @@ import {
   seededLinks,
   simulateBroadcasts,
 } from '../support/spread.js';
-import { sampleUnlessThorough } from '../support/thorough.js';
 
 /** Simulates a 4-regular graph of 25 nodes with 100 ms links at 50 messages per second. */
 function simulateSmallNetwork(seed: number, changes: Partial<SpreadOptions> = {}): Spread {
@@ -54,9 +53,10 @@ describe('tree strategy', () => {
   );
 });
 
-test.each(sampleUnlessThorough(['star', 'complete'], (topology) => topology === 'star'))(
-  'the tree strategy delivers every message, including the first ones, within 200 ms in a %s graph of 60 nodes',
-  (topology) => {
+for (const topology of ['star', 'complete'])
+  test(`the tree strategy delivers every message, including the first ones, within 200 ms in a ${topology} graph of 60 nodes`, {
+    tags: [topology === 'star' ? 'slow' : 'extended'],
+  }, () => {
     const { messages: texts, datagrams } = simulateBroadcasts({
       links: seededLinks(topology, 60, 1),
       delay: 20,
@@ -66,8 +66,7 @@ test.each(sampleUnlessThorough(['star', 'complete'], (topology) => topology === 
     });
     expect(Math.max(...texts.map(({ ms }) => ms))).toBeLessThanOrEqual(200);
     expect(datagrams).toBeLessThanOrEqual(20);
-  },
-);
+  });
 
 test.each([
   { role: 'the hub', publisher: 0 },

@@ -1,10 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
 import { replayHint, seeds } from '../support/seeds.js';
-import { IS_THOROUGH } from '../support/thorough.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
 
-const SEEDS = seeds(IS_THOROUGH ? 6 : 3);
+const SEEDS = seeds(3);
 
 describe('routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts', () => {
   test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, () => {

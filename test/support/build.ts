@@ -1,16 +1,11 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { copyFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
-/**
- * Vitest global setup that builds the program once before the tests that need it. Skips the build if PEERSTER_BUILT is
- * set, because the program is then up to date and other processes may be reading it.
- */
+/** Vitest global setup that builds the program, unless the build is up to date. */
 export default function setup(): void {
-  if (process.env['PEERSTER_BUILT']) return;
-  const built = spawnSync(process.execPath, ['scripts/build/main.mjs'], { cwd: ROOT, encoding: 'utf8' });
-  if (built.status !== 0) throw new Error(`cannot build the program:\n${built.stdout}${built.stderr}`);
+  execFileSync('make', ['--silent', 'build'], { cwd: ROOT, stdio: 'inherit' });
 }
 
 /** Path of the built `peerster` program. */

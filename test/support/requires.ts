@@ -2,15 +2,16 @@
 import { spawnSync } from 'node:child_process';
 import { checkTool, describeMissingTool, type Tool } from '../../scripts/lib/tools.mjs';
 import { sandboxUnavailableReason } from '../../src/testbed/supervisor/isolated-run.js';
+import { findInstalledGrpcurl } from '../e2e/tools.js';
 
 declare module 'vitest' {
   interface TaskMeta {
-    /** One message per missing prerequisite. Read by scripts/check/reporter.mjs. */
-    skipReasons?: readonly string[];
+    /** The missing prerequisite and how to install it. Read by scripts/check/summary.mjs. */
+    skipReason?: string;
   }
 }
 
-type Prerequisite = Tool | 'linux' | 'sandbox';
+type Prerequisite = Tool | 'linux' | 'sandbox' | 'grpcurl';
 
 const skipReasonCache = new Map<Prerequisite, string | undefined>();
 
@@ -22,7 +23,7 @@ const skipReasonCache = new Map<Prerequisite, string | undefined>();
  */
 export function requires(...prerequisites: readonly Prerequisite[]) {
   const skipReasons = [...new Set(prerequisites.flatMap((prerequisite) => findSkipReason(prerequisite) ?? []))];
-  return skipReasons.length === 0 ? {} : { skip: true, meta: { skipReasons } };
+  return skipReasons.length === 0 ? {} : { skip: true, meta: { skipReason: skipReasons.join('; ') } };
 }
 
 /** Returns whether a prerequisite is available. Use this in tests that have a fallback and should not be skipped. */
@@ -37,6 +38,7 @@ function findSkipReason(prerequisite: Prerequisite): string | undefined {
 
 function probe(prerequisite: Prerequisite): string | undefined {
   if (prerequisite === 'linux') return process.platform === 'linux' ? undefined : 'Linux is required.';
+  if (prerequisite === 'grpcurl') return findInstalledGrpcurl() === undefined ? findSkipReason('go') : undefined;
   if (prerequisite !== 'sandbox') return checkTool(prerequisite);
   if (!isAvailable('linux')) return findSkipReason('linux');
   const isInstalled = spawnSync('bwrap', ['--version']).status === 0;

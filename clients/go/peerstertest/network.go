@@ -21,7 +21,7 @@ import (
 
 var (
 	engineFlag = flag.String("peerster.engine", "", "engine that runs test networks: emulated, local or processes (default: the engine in the network file, or emulated)")
-	seedFlag   = flag.Uint64("peerster.seed", 0, "random seed for test networks (default: the seed in the network file, or a new seed for each run)")
+	seedFlag   = flag.Uint64("peerster.seed", 0, "random seed for test networks (default: the seed in the network file, $PEERSTER_DEFAULT_SEED, or a new seed for each run)")
 )
 
 // defaultSeed is shared by all networks in the process, so that one seed reproduces a test with several networks.
@@ -110,11 +110,13 @@ func applyDefaults(t testing.TB, request *pb.CreateNetworkRequest) {
 	}
 }
 
-// seedFor returns the seed for a request, or nil if the network file determines the seed.
+// seedFor returns the seed for a request, or nil if the server takes the seed from the network file or from
+// $PEERSTER_DEFAULT_SEED.
 func seedFor(request *pb.CreateNetworkRequest) *uint64 {
 	seed := *seedFlag
 	if seed == 0 {
-		if _, isFile := request.Shape.(*pb.CreateNetworkRequest_NetworkFile); isFile {
+		_, isFile := request.Shape.(*pb.CreateNetworkRequest_NetworkFile)
+		if isFile || os.Getenv("PEERSTER_DEFAULT_SEED") != "" {
 			return nil
 		}
 		seed = defaultSeed()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -18,17 +17,6 @@ from peerster.testing import StartNetwork
 pytest_plugins = ["pytester"]
 
 ATTACHED_NODES = 10
-
-IS_THOROUGH = "PEERSTER_THOROUGH" in os.environ
-ENGINES = ["emulated", *(["local", "processes"] if IS_THOROUGH else [])]
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "thorough: additional coverage that runs only in `make verify CHECK=extended`")
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    items[:] = [item for item in items if IS_THOROUGH or item.get_closest_marker("thorough") is None]
 
 
 @pytest.fixture(scope="session")
@@ -56,10 +44,15 @@ def create_network(server: str) -> StartNetwork:
 
 
 @pytest.fixture(
-    params=[*ENGINES, pytest.param("attached", marks=[pytest.mark.xdist_group("attached"), pytest.mark.thorough])]
+    params=[
+        "emulated",
+        pytest.param("local", marks=pytest.mark.extended),
+        pytest.param("processes", marks=pytest.mark.extended),
+        pytest.param("attached", marks=[pytest.mark.xdist_group("attached"), pytest.mark.extended]),
+    ]
 )
 def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Each engine under test. `make verify CHECK=extended` includes all engines."""
+    """Each engine under test."""
     if request.param == "attached":
         monkeypatch.setenv("PEERSTER_NETWORK_SERVE_ATTACH", str(request.getfixturevalue("attached_nodes")))
     return str(request.param)

@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from peerster import Node as SyncNode
 from peerster import EventKind, PeersterError
+from peerster import Node as SyncNode
 from peerster.aio import Network, Node
 
 
@@ -44,7 +44,9 @@ async def wait_for_several(address: str) -> None:
         waits = [asyncio.create_task(node.await_rumors({"alice": number})) for number in numbers]
         for text in ("one", "two"):
             await node.send(text)
-        assert [each["alice"] >= number for each, number in zip(await asyncio.gather(*waits), numbers)] == [True, True]
+        assert [
+            each["alice"] >= number for each, number in zip(await asyncio.gather(*waits), numbers, strict=True)
+        ] == [True, True]
         with pytest.raises(PeersterError, match="absent"):
             await node.await_rumors({"absent": 2}, timeout=0.05)
 

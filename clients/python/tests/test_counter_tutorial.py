@@ -77,7 +77,7 @@ def test_the_member_example_detects_a_crash(project: pytest.Pytester) -> None:
     project.runpytest_inprocess("test_members.py").assert_outcomes(passed=1)
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_the_fixed_counter_passes_every_test(project: pytest.Pytester) -> None:
     project.makepyfile(counter=FIXED)
     project.runpytest_inprocess().assert_outcomes(passed=12)

@@ -77,7 +77,7 @@ def test_the_same_application_runs_on_real_sockets(create_network: StartNetwork)
     assert sum(line.endswith("start") for line in run_chatter(create_network, 7, "local")) == 4
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_a_token_that_handlers_pass_on_arrives_at_a_reproducible_time(create_network: StartNetwork) -> None:
     def relay(app: Application) -> list[int]:
         values: list[int] = []

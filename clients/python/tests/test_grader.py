@@ -31,13 +31,13 @@ def test_builtin_node_passes(engine: EngineName) -> None:
 
 
 @needs_go
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_go_submission_passes() -> None:
     assert run_grader("--submission", str(GO_NODE)) == (0, ["PASS"])
 
 
 @needs_go
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_submission_whose_ids_start_at_0_fails_with_the_violated_requirement() -> None:
     status, output = run_grader("--submission", str(GO_NODE), "--timeout", "2", GO_NODE_MUTANT="ids-start-at-0")
     assert (status, output[0]) in {(1, "FAIL"), (3, "INVALID")}, output

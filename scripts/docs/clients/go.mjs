@@ -1,7 +1,7 @@
 // Generates the Go client reference with gomarkdoc, whose version is pinned in gomarkdoc/go.mod.
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { editProse, formatPage } from './markdown.mjs';
 
 const PACKAGES = { peerster: 'clients/go', peerstertest: 'clients/go/peerstertest' };

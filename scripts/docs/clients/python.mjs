@@ -1,7 +1,7 @@
 // Generates the Python client reference with griffe2md, whose version is pinned in requirements.txt.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { editProse, formatPage } from './markdown.mjs';
 
 const REQUIREMENTS = 'scripts/docs/clients/requirements.txt';

@@ -1,6 +1,6 @@
 // Generates the TypeScript client reference with TypeDoc, which is installed in docs/.
 import { readFileSync } from 'node:fs';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { editProse, formatPage } from './markdown.mjs';
 
 const OUTPUT = '.cache/typedoc';

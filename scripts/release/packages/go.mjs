@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 /** Import path prefix of the Go modules. */
@@ -54,7 +54,7 @@ async function makeRepository(path, version) {
 /**
  * Creates an empty Go module, adds the modules packaged by `packGo` as dependencies, and runs the README example. The
  * example must fail at first, and pass after each of the installation methods that its error message describes. The
- * wheel and the npm tarball must be in the parent of `directory`. Resolves to the outcomes.
+ * wheel and the npm tarball must be in the parent of `directory`.
  */
 export async function testGoRelease(directory, version) {
   const temporary = mkdtempSync(join(tmpdir(), 'peerster-modules-'));

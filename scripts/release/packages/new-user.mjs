@@ -2,17 +2,18 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runCheck } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
+import { runCheck } from '../../lib/run-check.mjs';
 
 /**
  * Runs a shell script in a temporary directory that contains only `files`. The script stops at the first failed
- * command. Resolves to the outcomes.
+ * command. `runCheck` reports the result under `name`.
  */
 export async function runInEmptyDirectory(name, commands, { files, env }) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-user-'));
   try {
     for (const [path, text] of Object.entries(files)) writeFileSync(join(directory, path), text);
-    return await runCheck(name, 'sh', ['-ec', commands], { cwd: directory, env });
+    return await runCheck(name, () => runOrThrow('sh', ['-ec', commands], { cwd: directory, env }));
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -1,6 +1,6 @@
 // Builds and tests the npm package, which contains the program, the library and the TypeScript client.
 import { join } from 'node:path';
-import { run } from '../../check/run.mjs';
+import { run } from '../../lib/run.mjs';
 import { pruneDependencies } from '../prune-dependencies.mjs';
 import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
@@ -21,8 +21,7 @@ export async function packNpm(directory) {
 }
 
 /**
- * Installs the tarball in an empty directory and runs the client's README example with an empty PATH. Resolves to the
- * outcomes.
+ * Installs the tarball in an empty directory and runs the client's README example with an empty PATH.
  */
 export function testNpmPackage(tarball) {
   const commands = `

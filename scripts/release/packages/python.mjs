@@ -1,7 +1,7 @@
 // Builds and tests the Python package.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 const SOURCES = 'clients/python';
@@ -24,7 +24,7 @@ export async function packPython(directory, bin) {
 
 /**
  * Installs the wheel with its `node` extra in a new virtual environment, with neither Node.js nor `peerster` on the
- * PATH. Runs the README examples and a cluster with data directories. Resolves to the outcomes.
+ * PATH. Runs the README examples and a cluster with data directories.
  */
 export function testWheel(wheel) {
   const commands = `

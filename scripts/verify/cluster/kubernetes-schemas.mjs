@@ -1,6 +1,6 @@
 // Validates manifests against the Kubernetes schemas in the Python package kubernetes-validate.
 import { existsSync } from 'node:fs';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 
 const PACKAGE = 'kubernetes-validate==1.37.0';
 const ENVIRONMENT = `.cache/${PACKAGE}`;

@@ -9,11 +9,9 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runFunctionCheck } from '../../check/function-check.mjs';
-import { printSummary } from '../../check/outcomes.mjs';
-import { runWithRetry } from '../../check/retry.mjs';
-import { runOrThrow } from '../../check/run.mjs';
 import { requireKnownNames } from '../../lib/arguments.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
+import { runCheck } from '../../lib/run-check.mjs';
 import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
 import { validateManifests } from './kubernetes-schemas.mjs';
 import { withSlurm } from './slurm.mjs';
@@ -136,8 +134,5 @@ requireKnownNames('TEST_NAME_SUBSTRING', filters, Object.keys(CHECKS), { matchSu
 mkdirSync(programs);
 for (const [name, text] of Object.entries(PROGRAMS))
   writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-const outcomes = [];
 for (const [name, body] of Object.entries(CHECKS))
-  if (filters.length === 0 || filters.some((filter) => name.includes(filter)))
-    outcomes.push(...(await runWithRetry(async () => [await runFunctionCheck(name, body)])));
-process.exitCode = printSummary(outcomes).status;
+  if (filters.length === 0 || filters.some((filter) => name.includes(filter))) await runCheck(name, body);

@@ -1,6 +1,6 @@
 // Installs missing tools from Debian's packages.
 import { spawnSync } from 'node:child_process';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 
 /**
  * Installs the Debian packages that provide any missing commands. Throws if a package is needed but this process is not

@@ -9,9 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runFunctionCheck } from '../../check/function-check.mjs';
-import { printSummary } from '../../check/outcomes.mjs';
-import { run, runOrThrow } from '../../check/run.mjs';
+import { run, runOrThrow } from '../../lib/run.mjs';
+import { runCheck } from '../../lib/run-check.mjs';
 import { installMissing } from './install.mjs';
 import { buildNodeImage, preparePodman } from './podman.mjs';
 
@@ -115,7 +114,7 @@ try {
 await buildNodeImage(process.argv[2]);
 try {
   await compose('up', '--detach', '--no-build');
-  process.exitCode = printSummary(await runChecks()).status;
+  await runChecks();
 } finally {
   // Remove the containers directly, because podman-compose cannot remove a container that is restarting.
   await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container));
@@ -126,20 +125,13 @@ try {
   for (const directory of [tls, backups]) rmSync(directory, { recursive: true });
 }
 
-/**
- * Runs the checks in order and resolves to the outcomes. Stops at the first failure, because each check builds on the
- * state left by the previous one.
- */
+/** Runs the checks in order. Stops at the first failure, because each check builds on the previous one. */
 async function runChecks() {
-  const outcomes = [];
   for (const [name, body] of Object.entries(CHECKS)) {
-    const outcome = await runFunctionCheck(name, body);
-    outcomes.push(outcome);
-    if (outcome.status === 'passed') continue;
+    if (await runCheck(name, body)) continue;
     for (const { container } of NODES) console.log(`${container}:\n${await podman('logs', '--tail=20', container)}`);
     break;
   }
-  return outcomes;
 }
 
 /** Watches a node's messages from the beginning, reconnecting across restarts. */

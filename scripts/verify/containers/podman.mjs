@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { installMissing } from './install.mjs';
 
 /** The Debian package that provides each command. */

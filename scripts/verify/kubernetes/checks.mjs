@@ -3,9 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runFunctionCheck } from '../../check/function-check.mjs';
-import { printSummary } from '../../check/outcomes.mjs';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
+import { runCheck } from '../../lib/run-check.mjs';
 import { createVolumes, isReady, kubectl, list, printDiagnostics, STATE, startCluster } from './cluster.mjs';
 import { TIMEOUT_SECONDS, waitFor } from './host.mjs';
 import { Publisher } from './publisher.mjs';
@@ -71,7 +70,6 @@ if (selected.length === 0) {
 
 /** @type {Publisher[]} */
 const publishers = [];
-const outcomes = [];
 if (await check('a one-node Kubernetes cluster starts', () => startCluster(directory))) {
   mkdirSync(`${STATE}/bin`);
   symlinkSync(resolve('dist/peerster.cjs'), `${STATE}/bin/peerster`);
@@ -82,14 +80,13 @@ if (await check('a one-node Kubernetes cluster starts', () => startCluster(direc
     await waitFor('the removal of the pods', async () => (await list('pods')).length === 0);
   }
 }
-process.exit(printSummary(outcomes).status);
+process.exit();
 
-/** Runs a test, records its outcome and returns whether it passed. */
+/** Runs a test and returns whether it passed. */
 async function check(name, body) {
-  const outcome = await runFunctionCheck(name, body);
-  outcomes.push(outcome);
-  if (outcome.status !== 'passed') await printDiagnostics();
-  return outcome.status === 'passed';
+  const hasPassed = await runCheck(name, body);
+  if (!hasPassed) await printDiagnostics();
+  return hasPassed;
 }
 
 /** Returns the tests for a self-organizing cluster in the StatefulSet `set`, which starts with `replicas` pods. */

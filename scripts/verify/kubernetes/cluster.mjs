@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'no
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { run, runOrThrow } from '../../check/run.mjs';
+import { run, runOrThrow } from '../../lib/run.mjs';
 import { buildNodeImage } from '../containers/podman.mjs';
 import { CNI_DIRECTORY, KUBELET_SYSCTLS, listCgroupMounts, waitFor } from './host.mjs';
 

@@ -20,7 +20,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { runOrThrow } from '../../check/run.mjs';
+import { runOrThrow } from '../../lib/run.mjs';
 import { installMissing } from '../containers/install.mjs';
 import { preparePodman } from '../containers/podman.mjs';
 import { CNI_DIRECTORY, KUBELET_SYSCTLS, listCgroupMounts, waitFor } from './host.mjs';

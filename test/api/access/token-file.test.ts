@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { rmSync, writeFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import { TokenFile } from '../../../src/api/access/token-file.js';

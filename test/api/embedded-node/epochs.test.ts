@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests how the API presents the epochs of a cluster.
 
 import { expect, onTestFinished, test } from 'vitest';

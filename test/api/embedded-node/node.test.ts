@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { createSocket } from 'node:dgram';
 import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';

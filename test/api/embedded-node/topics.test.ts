@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests topics and binary payloads through the API of real nodes.
 
 import { join } from 'node:path';

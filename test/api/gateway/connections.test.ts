@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { once } from 'node:events';
 import { createServer as createHttpServer, get, type IncomingMessage, type RequestListener } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, describe, test } from 'vitest';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcesses } from '../../e2e/test-processes.js';
 import { requires } from '../../support/requires.js';
-import { IS_THOROUGH, sampleUnlessThorough } from '../../support/thorough.js';
 
 /**
  * A lossy network in which n3 loses its state after the last message is sent, so n3 can catch up only through
@@ -93,11 +92,12 @@ const runNetwork = (node: string, ...flags: readonly string[]) =>
   programs.runToEnd('network', 'run', `${directories[0]}/network.yaml`, '--node', node, ...flags);
 const VIRTUAL = ['--interface', 'stdio'];
 
-/** The examples are equivalent and each library has its own tests, so a quick run checks only Python. */
-const CHOSEN = sampleUnlessThorough(EXAMPLES, ({ language }) => language === 'Python');
-
-for (const example of CHOSEN)
-  describe(`the ${example.language} gossipnode example`, requires(example.tool), () => {
+// The examples are equivalent and each library has its own tests, so `make test-all` checks only Python.
+for (const example of EXAMPLES)
+  describe(`the ${example.language} gossipnode example`, {
+    tags: example.language === 'Python' ? [] : ['extended'],
+    ...requires(example.tool),
+  }, () => {
     testExample(example);
   });
 
@@ -117,9 +117,7 @@ function testExample(example: Example): void {
     expect(second.lines).toEqual(first.lines);
   });
 
-  if (!IS_THOROUGH) return;
-
-  test.concurrent('the example node passes the conformance checks', async ({ expect }) => {
+  test.concurrent('the example node passes the conformance checks', { tags: ['extended'] }, async ({ expect }) => {
     const { status, lines } = await programs.runToEnd(
       'conform',
       '--only',
@@ -132,12 +130,16 @@ function testExample(example: Example): void {
     expect([status, lines.filter((line) => line.startsWith('FAILED'))]).toEqual([0, []]);
   });
 
-  test.concurrent('the example node passes on real sockets unless the machine is overloaded', async ({ expect }) => {
+  test.concurrent('the example node passes on real sockets unless the machine is overloaded', {
+    tags: ['extended'],
+  }, async ({ expect }) => {
     const { status, lines } = await runNetwork(node, '--client', node);
     expect(status === 3 ? 0 : status, lines.join('\n')).toBe(0);
   });
 
-  test.concurrent('the example node fails in virtual time if its anti-entropy is disabled', async ({ expect }) => {
+  test.concurrent('the example node fails in virtual time if its anti-entropy is disabled', {
+    tags: ['extended'],
+  }, async ({ expect }) => {
     const { status, lines } = await runNetwork(buildExample(example, example.fault), ...VIRTUAL);
     expect([status, lines.find((line) => line.startsWith('outcome'))]).toEqual([1, 'outcome  FAIL']);
   });

@@ -7,9 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Program as Server } from '../../../clients/typescript/src/testing/program.js';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcesses } from '../../e2e/test-processes.js';
-import { buildGrpcurl } from '../../e2e/tools.js';
+import { ensureGrpcurl } from '../../e2e/tools.js';
 import { requires } from '../../support/requires.js';
-import { inThoroughMode } from '../../support/thorough.js';
 
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
@@ -23,10 +22,10 @@ function commandsOf(heading: string): readonly string[] {
 /** Compiling grpcurl can take minutes. */
 const BUILD_TIMEOUT_MS = 600_000;
 
-describe('grpcurl', requires('go'), () => {
+describe('grpcurl', requires('grpcurl'), () => {
   let GRPCURL = '';
   beforeAll(() => {
-    GRPCURL = buildGrpcurl();
+    GRPCURL = ensureGrpcurl();
   }, BUILD_TIMEOUT_MS);
 
   const runTranscript = async (ADDRESS: string, PEERSTER_TLS = '') => {
@@ -34,23 +33,23 @@ describe('grpcurl', requires('go'), () => {
     return { status: await script.exited, output: script.stderr + script.stdout };
   };
 
-  // Thorough runs only: the three clients already cover the transcript and TLS.
-  inThoroughMode(() =>
-    test.concurrent('grpcurl completes the reference sequence of API calls over TLS', async () => {
-      const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
-      const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
-      try {
-        const { address } = await server.ready();
-        expect(await runTranscript(address as string, directory)).toEqual({
-          status: 0,
-          output: 'PASS: all steps succeeded\n',
-        });
-      } finally {
-        await server.stop();
-        rmSync(directory, { recursive: true });
-      }
-    }),
-  );
+  // The three clients already cover the transcript and TLS.
+  test.concurrent('grpcurl completes the reference sequence of API calls over TLS', {
+    tags: ['extended'],
+  }, async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
+    const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
+    try {
+      const { address } = await server.ready();
+      expect(await runTranscript(address as string, directory)).toEqual({
+        status: 0,
+        output: 'PASS: all steps succeeded\n',
+      });
+    } finally {
+      await server.stop();
+      rmSync(directory, { recursive: true });
+    }
+  });
 
   test.concurrent('the documented commands join a cluster, update tags and list members', async () => {
     const [seed, node] = await Promise.all(

@@ -1,12 +1,12 @@
 // Runs the commands in README.md, the tutorials and the API guide exactly as a reader would paste them. Only the ports,
-// the install prefix and the path of the clone are substituted.
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+// the install prefix and the path of the clone are substituted, and programs that are already installed are reused.
+import { mkdirSync, mkdtempSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, test } from 'vitest';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcess } from '../../e2e/test-processes.js';
-import { buildGrpcurl } from '../../e2e/tools.js';
+import { ensureGrpcurl, findInstalledGrpcurl } from '../../e2e/tools.js';
 import { PROGRAM } from '../../support/build.js';
 import { requires } from '../../support/requires.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -37,18 +37,39 @@ async function runShell(cwd: string, script: string) {
   return { status, stdout: shell.stdout, output: shell.stdout + shell.stderr };
 }
 
+/** Paths of the virtual environments, by the commands that created them. */
+const virtualEnvs = new Map<string, Promise<string>>();
+
+/**
+ * Runs the commands of a script that create a virtual environment, and returns the script with a link to that
+ * environment in their place. Pages with the same commands share the environment, so pip builds the wheel only once.
+ */
+async function shareVirtualEnv(script: string): Promise<string> {
+  const [commands] = /^python3 -m venv \.venv\n\.venv\/bin\/pip install .*$/m.exec(script) ?? [];
+  if (commands === undefined) return script;
+  if (!virtualEnvs.has(commands)) virtualEnvs.set(commands, createVirtualEnv(commands));
+  return script.replace(commands, `ln -s '${await virtualEnvs.get(commands)}' .venv`);
+}
+
+async function createVirtualEnv(commands: string): Promise<string> {
+  const project = mkdtempSync(join(directory.path, 'venv-'));
+  const { status, output } = await runShell(project, `set -e\n${commands}`);
+  if (status !== 0) throw new Error(`the documented installation failed:\n${output}`);
+  return join(project, '.venv');
+}
+
 /**
  * Creates an empty project that contains the example file from a README section, and runs that section's commands in
  * it.
  */
-function runProject(heading: string, language: string) {
+async function runProject(heading: string, language: string) {
   const section = readSection(heading);
   const [, fileName] = /^Create `(.+)`:$/m.exec(section) ?? [];
   if (fileName === undefined) throw new Error(`section "${heading}" does not name the file to create`);
   const project = join(directory.path, language);
   mkdirSync(project);
   directory.write(join(language, fileName), joinBlocks(section, language));
-  return runShell(project, `set -e\n${joinBlocks(section, 'sh')}`);
+  return runShell(project, `set -e\n${await shareVirtualEnv(joinBlocks(section, 'sh'))}`);
 }
 
 function maskVaryingFields(json: string): string {
@@ -56,14 +77,17 @@ function maskVaryingFields(json: string): string {
 }
 
 describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
-  test('the grpcurl commands print the documented output', requires('go', 'make'), async ({ expect }) => {
+  test('the grpcurl commands print the documented output', requires('grpcurl', 'make'), async ({ expect }) => {
     const documentedPorts = ['5000', '5001', '10000', '10001'];
     const ports = await freePorts(documentedPorts.length);
     const section = readSection('Control nodes with grpcurl').replaceAll(/\b\d{4,5}\b/g, (number) =>
       String(ports[documentedPorts.indexOf(number)] ?? number),
     );
     const cleanup = `trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
-    const { status, stdout, output } = await runShell(ROOT, `${cleanup}\n${joinBlocks(section, 'sh')}`);
+    const commands = joinBlocks(section, 'sh').replace(/^GOBIN=.*$/m, (install) =>
+      findInstalledGrpcurl() === undefined ? install : '',
+    );
+    const { status, stdout, output } = await runShell(ROOT, `${cleanup}\n${commands}`);
     const responses = stdout.slice(stdout.search(/^\{$/m)); // Skips the output of the installation.
     expect(maskVaryingFields(responses), output).toBe(maskVaryingFields(joinBlocks(section, 'json')));
     expect(status, output).toBe(0);
@@ -87,7 +111,7 @@ function readPage(name: string): string {
   return readFileSync(join(ROOT, `docs/${name}.md`), 'utf8').replaceAll('/path/to/peerster/', ROOT);
 }
 
-describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('go', 'curl') }, () => {
+describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('grpcurl', 'curl') }, () => {
   test.for(['getting-started/quickstart', 'guides/use-the-api'])(
     'the commands in %s print the documented output',
     async (name, { expect }) => {
@@ -99,7 +123,7 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('go',
       const project = join(directory.path, name);
       mkdirSync(project, { recursive: true });
       symlinkSync(PROGRAM, join(project, 'peerster'));
-      const setup = `PATH='${project}:${dirname(buildGrpcurl())}':$PATH; trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
+      const setup = `PATH='${project}:${dirname(ensureGrpcurl())}':$PATH; trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
       const { status, stdout, output } = await runShell(project, `${setup}\n${joinBlocks(page, 'sh')}`);
       const normalize = (text: string) => maskVaryingFields(text).replaceAll(/\s/g, '');
       expect(normalize(stdout), output).toBe(normalize(joinBlocks(page, '(?:json|text)')));
@@ -133,11 +157,14 @@ describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
         const [steps = '', replay = ''] = page.split(/^## Replay .*$/m);
         const project = `harness-${language}`;
         mkdirSync(join(directory.path, project));
-        const follow = (part: string) => {
+        const follow = async (part: string) => {
           const [, fileName = ''] = /^Create `(.+)`:$/m.exec(part) ?? [];
           directory.write(join(project, fileName), joinBlocks(part, fence));
           const commands = joinBlocks(part, 'sh').replace(/^(?:npm .*\n)+/m, () => LINK_PACKAGES);
-          return runShell(join(directory.path, project), `set -e; export NO_COLOR=1\n${commands}`);
+          return runShell(
+            join(directory.path, project),
+            `set -e; export NO_COLOR=1\n${await shareVirtualEnv(commands)}`,
+          );
         };
 
         const passing = await follow(steps);

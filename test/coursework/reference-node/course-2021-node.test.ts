@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { createHash } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { readdirSync } from 'node:fs';

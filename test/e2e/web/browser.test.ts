@@ -21,6 +21,6 @@ test('the browser fixture detects uncaught errors, unhandled rejections, console
   }
 });
 
-test.fails('an unexpected console error in a page fails the test', { retry: 0 }, async ({ page }) => {
+test.fails('an unexpected console error in a page fails the test', async ({ page }) => {
   await page.evaluate(() => console.error('odd'));
 });

@@ -28,7 +28,7 @@ function throttleRendering({ interval, draws }: { readonly interval: number; rea
 
 /**
  * Init script that replaces `Math.random` with a seeded linear congruential generator (from Numerical Recipes). Lessons
- * pick their seed with `Math.random`, so a retried test gets the same lesson as its first attempt.
+ * pick their seed with `Math.random`, so the same seed must select the same lesson.
  */
 function seedMathRandom(seed: number): void {
   let state = seed;
@@ -105,7 +105,7 @@ interface PageOptions extends BrowserContextOptions {
 }
 
 /** Opens browser pages for a test and collects their errors. Any error that the test does not expect fails the test. */
-export class Pages {
+class Pages {
   /** Patterns of the errors that the test expects, for example connection errors after it kills the server. */
   readonly expected: RegExp[] = [];
   private readonly contexts: BrowserContext[] = [];
@@ -184,7 +184,10 @@ export const test = plain
     return server;
   })
   .extend('pages', async ({ browser, task, skip }, { onCleanup }) => {
-    if (browser === undefined) return skip(MISSING_BROWSER);
+    if (browser === undefined) {
+      Object.assign(task.meta, { skipReason: MISSING_BROWSER });
+      return skip(MISSING_BROWSER);
+    }
     const pages = new Pages(browser);
     onCleanup(async () => {
       if (task.result?.state === 'fail') await pages.saveScreenshots(task.name);

@@ -2,7 +2,6 @@
 
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
@@ -92,23 +91,24 @@ test('the web UI creates networks from CSV or YAML, links errors to their line a
 });
 
 // playground.test.ts covers the replay link of a failed run, and test/web/replay.test.ts covers truncated links.
-inThoroughMode(() =>
-  test('a replay link reproduces the run, and a truncated link shows an error', async ({ server, page }) => {
-    await createFromFile(page, server.url, RING);
-    await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
-    await page.getByRole('button', { name: 'Send' }).click();
-    await page.getByRole('button', { name: 'Partition the network' }).click();
-    await expect.poll(() => readCaption(page)).toContain('can no longer reach');
-    await page.getByText('Report', { exact: true }).click();
-    await page.getByRole('button', { name: 'Create link' }).click();
-    const address = await page.getByRole('textbox', { name: 'Link to this run' }).inputValue();
+test('a replay link reproduces the run, and a truncated link shows an error', { tags: ['extended'] }, async ({
+  server,
+  page,
+}) => {
+  await createFromFile(page, server.url, RING);
+  await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
+  await page.getByRole('button', { name: 'Send' }).click();
+  await page.getByRole('button', { name: 'Partition the network' }).click();
+  await expect.poll(() => readCaption(page)).toContain('can no longer reach');
+  await page.getByText('Report', { exact: true }).click();
+  await page.getByRole('button', { name: 'Create link' }).click();
+  const address = await page.getByRole('textbox', { name: 'Link to this run' }).inputValue();
 
-    await page.goto(address.slice(0, -20));
-    await page.getByRole('alert').getByText('copy the entire URL').waitFor();
-    await page.goto(address);
-    await page.getByRole('button', { name: 'Start replay' }).click();
-    await expect.poll(() => readCaption(page)).toContain('The replay matches the original run');
-    await page.getByRole('button', { name: /^n1:1 hello/ }).waitFor();
-    await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
-  }),
-);
+  await page.goto(address.slice(0, -20));
+  await page.getByRole('alert').getByText('copy the entire URL').waitFor();
+  await page.goto(address);
+  await page.getByRole('button', { name: 'Start replay' }).click();
+  await expect.poll(() => readCaption(page)).toContain('The replay matches the original run');
+  await page.getByRole('button', { name: /^n1:1 hello/ }).waitFor();
+  await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
+});

@@ -3,7 +3,6 @@
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
@@ -76,46 +75,41 @@ test('the web UI shows messages stopping at a partition, even after a reload, an
 });
 
 // test/web/model/network-watcher.test.ts covers reconnection without a browser.
-inThoroughMode(() =>
-  test('the web UI reports a lost connection, catches up after reconnecting and discards its state after a server restart', async ({
-    pages,
-    page,
-    server,
-    onTestFinished,
-  }) => {
-    const proxy = new TcpProxy(new URL(server.url).host);
-    onTestFinished(() => {
-      pages.stopCollectingErrors();
-      proxy.close();
-    });
-    const create = async (): Promise<void> => {
-      await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net1', topology: { name: 'ring', nodes: 5 } });
-      await callApi(server.url, 'NetworkService/SetSpeed', { network: 'net1', speed: 10 });
-    };
-    const publish = (text: string) =>
-      callApi(server.url, 'NodeService/SendMessage', { text }, { 'peerster-network': 'net1', 'peerster-node': 'n1' });
-    const lost = page.getByText('Connection lost');
-    await create();
-    await page.goto(`http://${await proxy.start()}/#/net1`);
-    await page.getByRole('region', { name: 'Messages' }).waitFor();
-    pages.expected.push(CONNECTION_ERROR);
+test('the web UI reports a lost connection, catches up after reconnecting and discards its state after a server restart', {
+  tags: ['extended'],
+}, async ({ pages, page, server, onTestFinished }) => {
+  const proxy = new TcpProxy(new URL(server.url).host);
+  onTestFinished(() => {
+    pages.stopCollectingErrors();
+    proxy.close();
+  });
+  const create = async (): Promise<void> => {
+    await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net1', topology: { name: 'ring', nodes: 5 } });
+    await callApi(server.url, 'NetworkService/SetSpeed', { network: 'net1', speed: 10 });
+  };
+  const publish = (text: string) =>
+    callApi(server.url, 'NodeService/SendMessage', { text }, { 'peerster-network': 'net1', 'peerster-node': 'n1' });
+  const lost = page.getByText('Connection lost');
+  await create();
+  await page.goto(`http://${await proxy.start()}/#/net1`);
+  await page.getByRole('region', { name: 'Messages' }).waitFor();
+  pages.expected.push(CONNECTION_ERROR);
 
-    const { target } = proxy;
-    proxy.target = '127.0.0.1:9';
-    proxy.disconnectAll();
-    await lost.waitFor();
-    await publish('while you were away');
-    proxy.target = target;
-    await page.getByRole('listitem').filter({ hasText: 'while you were away' }).getByText('5 of 5').waitFor();
-    await lost.waitFor({ state: 'detached' });
+  const { target } = proxy;
+  proxy.target = '127.0.0.1:9';
+  proxy.disconnectAll();
+  await lost.waitFor();
+  await publish('while you were away');
+  proxy.target = target;
+  await page.getByRole('listitem').filter({ hasText: 'while you were away' }).getByText('5 of 5').waitFor();
+  await lost.waitFor({ state: 'detached' });
 
-    await server.kill();
-    await lost.waitFor();
-    await server.start();
-    await page.getByText('network "net1" does not exist').waitFor();
-    await create();
-    await publish('to the second server');
-    await page.getByRole('listitem').filter({ hasText: 'to the second server' }).getByText('5 of 5').waitFor();
-    expect(await page.getByText('while you were away').count()).toBe(0);
-  }),
-);
+  await server.kill();
+  await lost.waitFor();
+  await server.start();
+  await page.getByText('network "net1" does not exist').waitFor();
+  await create();
+  await publish('to the second server');
+  await page.getByRole('listitem').filter({ hasText: 'to the second server' }).getByText('5 of 5').waitFor();
+  expect(await page.getByText('while you were away').count()).toBe(0);
+});

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
@@ -113,35 +112,31 @@ test('the node view keeps its tab in the URL and falls back to the overview if t
 });
 
 // playground.test.ts also covers file uploads and downloads.
-inThoroughMode(() =>
-  test('a user can share a file on one node, then search for, download and save it on another node', async ({
-    server,
-    pages,
-    page,
-  }) => {
-    await createPair(server.url);
-    pages.expected.push(/status of 400/); // The upload of the empty file fails.
-    await openNode(page, server.url, 'n1');
-    const [poem, empty] = [join(directory, 'a poem.txt'), join(directory, 'empty.txt')];
-    writeFileSync(poem, 'Hope is the thing with feathers\n'.repeat(2_000));
-    writeFileSync(empty, '');
-    await page.getByRole('tab', { name: 'Files' }).click();
-    await page.getByLabel('Choose files to share').setInputFiles([empty, poem]);
-    await page.getByText('Upload failed: cannot share empty.txt: the file is empty').waitFor();
-    const save = page.getByRole('link', { name: 'Save' });
-    await save.waitFor();
+test('a user can share a file on one node, then search for, download and save it on another node', {
+  tags: ['extended'],
+}, async ({ server, pages, page }) => {
+  await createPair(server.url);
+  pages.expected.push(/status of 400/); // The upload of the empty file fails.
+  await openNode(page, server.url, 'n1');
+  const [poem, empty] = [join(directory, 'a poem.txt'), join(directory, 'empty.txt')];
+  writeFileSync(poem, 'Hope is the thing with feathers\n'.repeat(2_000));
+  writeFileSync(empty, '');
+  await page.getByRole('tab', { name: 'Files' }).click();
+  await page.getByLabel('Choose files to share').setInputFiles([empty, poem]);
+  await page.getByText('Upload failed: cannot share empty.txt: the file is empty').waitFor();
+  const save = page.getByRole('link', { name: 'Save' });
+  await save.waitFor();
 
-    await openNode(page, server.url, 'n2');
-    await page.getByRole('tab', { name: 'Files' }).click();
-    await page.getByLabel('Search for files on other nodes').fill('poem');
-    await page.keyboard.press('Enter');
-    await page.getByRole('button', { name: 'Download', exact: true }).first().click();
-    await save.waitFor();
-    const [download] = await Promise.all([page.waitForEvent('download'), save.click()]);
-    expect(download.suggestedFilename()).toBe('a poem.txt');
-    expect(await readFile(await download.path())).toEqual(await readFile(poem));
-  }),
-);
+  await openNode(page, server.url, 'n2');
+  await page.getByRole('tab', { name: 'Files' }).click();
+  await page.getByLabel('Search for files on other nodes').fill('poem');
+  await page.keyboard.press('Enter');
+  await page.getByRole('button', { name: 'Download', exact: true }).first().click();
+  await save.waitFor();
+  const [download] = await Promise.all([page.waitForEvent('download'), save.click()]);
+  expect(download.suggestedFilename()).toBe('a poem.txt');
+  expect(await readFile(await download.path())).toEqual(await readFile(poem));
+});
 
 test('the node view loads older messages on scroll and shows all messages again after a crash and restart', async ({
   server,

@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs, { closeSync, openSync, readFileSync } from 'node:fs';

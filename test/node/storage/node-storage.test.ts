@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';

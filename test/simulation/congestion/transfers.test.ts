@@ -5,20 +5,21 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
 import { replayHint, seeds } from '../../support/seeds.js';
-import { sampleUnlessThorough } from '../../support/thorough.js';
 import { MAX_BYTE_RATIO, maxElapsedMs, measureTransfer, TRANSFERS, type Transfer } from './transfer.js';
 
 const JOINER: Transfer = { kind: 'joiner', messageBytes: 1_000, megabitsPerSecond: 10, delayMs: 10 };
 
 describe('congestion control', () => {
-  test.each(sampleUnlessThorough(TRANSFERS, (transfer) => transfer.messageBytes / transfer.megabitsPerSecond >= 100))(
-    'a $kind of $messageBytes-byte messages fills a link of $megabitsPerSecond Mbit/s and $delayMs ms with few duplicates',
-    async (transfer) => {
+  for (const transfer of TRANSFERS) {
+    const { kind, messageBytes, megabitsPerSecond, delayMs } = transfer;
+    test(`a ${kind} of ${messageBytes}-byte messages fills a link of ${megabitsPerSecond} Mbit/s and ${delayMs} ms with few duplicates`, {
+      tags: [messageBytes / megabitsPerSecond >= 100 ? 'slow' : 'extended'],
+    }, async () => {
       const result = await measureTransfer(transfer);
       expect(result.elapsedMs).toBeLessThanOrEqual(maxElapsedMs(transfer, result));
       expect(result.byteRatio).toBeLessThanOrEqual(MAX_BYTE_RATIO);
-    },
-  );
+    });
+  }
 
   test('a fast link with a delay of 50 ms carries at least 20,000 small messages per second', async () => {
     const transfer: Transfer = { kind: 'burst', messageBytes: 100, megabitsPerSecond: 1_000, delayMs: 50 };

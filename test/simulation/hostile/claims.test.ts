@@ -10,99 +10,98 @@ import {
   status,
   want,
 } from '../../../src/core/protocol/packet.js';
-import { sampleUnlessThorough } from '../../support/thorough.js';
 import { AttackScenario } from './attack-scenario.js';
 
 const WIRES = [
   { wire: 'plain', extensions: false, capabilities: 0 },
   { wire: 'extended', extensions: true, capabilities: Capability.bundles },
 ];
-const CHOSEN_WIRES = sampleUnlessThorough(WIRES, ({ extensions }) => extensions);
 const MAX_UINT32 = 2 ** 32 - 1;
 
-describe.each(CHOSEN_WIRES)('forged IDs and origins with the $wire wire format', ({ extensions, capabilities }) => {
-  test('honest messages are delivered despite forged rumors with IDs near 2³² from known and unknown origins', () => {
-    const scenario = new AttackScenario({ extensions });
-    scenario.run(1_000);
-    scenario.runWhile(100, 5_000, (time) => {
-      const id = MAX_UINT32 - (time % 5);
-      for (const name of ['absent', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5']) scenario.attackAll(rumor(name, id, 'high'));
-    });
-    scenario.run(2_000);
-    scenario.expectAllDelivered();
-    for (const { node } of scenario.nodes) expect(node.nextId('absent')).toBe(1);
-  });
-
-  test.each<{ what: string; scope: StatusScope }>([
-    { what: 'all origins', scope: ALL_ORIGINS },
-    { what: 'listed origins', scope: LISTED_ORIGINS },
-    { what: 'a range of origins', scope: { kind: 'range', after: 'a', upTo: 'z' } },
-  ])(
-    'honest messages are delivered despite a forged Status packet that advertises IDs near 2³² (scope: $what)',
-    ({ scope }) => {
+for (const { wire, extensions, capabilities } of WIRES)
+  describe(`forged IDs and origins with the ${wire} wire format`, { tags: [extensions ? 'slow' : 'extended'] }, () => {
+    test('honest messages are delivered despite forged rumors with IDs near 2³² from known and unknown origins', () => {
       const scenario = new AttackScenario({ extensions });
       scenario.run(1_000);
-      const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'absent'];
-      const claim = status(
-        names.map((name) => want(name, MAX_UINT32)),
-        scope,
-        capabilities,
-      );
-      scenario.runWhile(500, 5_000, () => scenario.attackAll(claim));
+      scenario.runWhile(100, 5_000, (time) => {
+        const id = MAX_UINT32 - (time % 5);
+        for (const name of ['absent', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5']) scenario.attackAll(rumor(name, id, 'high'));
+      });
       scenario.run(2_000);
       scenario.expectAllDelivered();
-    },
-  );
-
-  test('honest messages are delivered despite forged Status packets that advertise 20,000 nonexistent origins', () => {
-    const scenario = new AttackScenario({ extensions });
-    scenario.runWhile(20, 1_000, (time) => {
-      const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));
-      scenario.attackAll(status(claims, ALL_ORIGINS, capabilities));
+      for (const { node } of scenario.nodes) expect(node.nextId('absent')).toBe(1);
     });
-    scenario.run(2_000);
-    scenario.expectAllDelivered();
-    for (const { node } of scenario.nodes) expect(node.vector()).toHaveLength(6);
-  });
 
-  test('nodes skip IDs that an attacker has forged in their name and deliver each of their own messages once', () => {
-    const scenario = new AttackScenario({ extensions });
-    scenario.run(1_000);
-    for (const node of scenario.nodes) {
-      const next = node.node.nextId(node.node.name);
-      for (let ahead = 0; ahead < 5; ahead++)
-        scenario.attackAll(rumor(node.node.name, next + ahead, `forged ${node.node.name} ${ahead}`));
-    }
-    scenario.run(5_000);
-    scenario.expectAllDelivered();
-  });
+    test.each<{ what: string; scope: StatusScope }>([
+      { what: 'all origins', scope: ALL_ORIGINS },
+      { what: 'listed origins', scope: LISTED_ORIGINS },
+      { what: 'a range of origins', scope: { kind: 'range', after: 'a', upTo: 'z' } },
+    ])(
+      'honest messages are delivered despite a forged Status packet that advertises IDs near 2³² (scope: $what)',
+      ({ scope }) => {
+        const scenario = new AttackScenario({ extensions });
+        scenario.run(1_000);
+        const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'absent'];
+        const claim = status(
+          names.map((name) => want(name, MAX_UINT32)),
+          scope,
+          capabilities,
+        );
+        scenario.runWhile(500, 5_000, () => scenario.attackAll(claim));
+        scenario.run(2_000);
+        scenario.expectAllDelivered();
+      },
+    );
 
-  test('nodes drop rumors with invalid origin names, and accept unusual names and datagram-sized messages', () => {
-    const scenario = new AttackScenario({ extensions });
-    const long = 'x'.repeat(60_000);
-    const names = [
-      '\0',
-      '\n',
-      ' ',
-      '__proto__',
-      'constructor',
-      '\ud800',
-      'é'.repeat(127),
-      'é'.repeat(128),
-      'n'.repeat(256),
-      '',
-    ];
-    scenario.runWhile(3, 2_000, (time) => {
-      for (const name of names) scenario.attackAll(rumor(name, time + 1, `${name.slice(0, 3)} ${time}`));
-      scenario.attackAll(rumor('large', time + 1, long));
+    test('honest messages are delivered despite forged Status packets that advertise 20,000 nonexistent origins', () => {
+      const scenario = new AttackScenario({ extensions });
+      scenario.runWhile(20, 1_000, (time) => {
+        const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));
+        scenario.attackAll(status(claims, ALL_ORIGINS, capabilities));
+      });
+      scenario.run(2_000);
+      scenario.expectAllDelivered();
+      for (const { node } of scenario.nodes) expect(node.vector()).toHaveLength(6);
     });
-    scenario.run(2_000);
-    scenario.expectAllDelivered();
-    for (const { counters, node } of scenario.nodes) {
-      expect(counters.drops['bad-name']).toBe(9);
-      expect(node.nextId('__proto__')).toBe(4);
-      expect(node.nextId('large')).toBe(4);
-      expect(node.nextId('n'.repeat(256))).toBe(1);
-    }
+
+    test('nodes skip IDs that an attacker has forged in their name and deliver each of their own messages once', () => {
+      const scenario = new AttackScenario({ extensions });
+      scenario.run(1_000);
+      for (const node of scenario.nodes) {
+        const next = node.node.nextId(node.node.name);
+        for (let ahead = 0; ahead < 5; ahead++)
+          scenario.attackAll(rumor(node.node.name, next + ahead, `forged ${node.node.name} ${ahead}`));
+      }
+      scenario.run(5_000);
+      scenario.expectAllDelivered();
+    });
+
+    test('nodes drop rumors with invalid origin names, and accept unusual names and datagram-sized messages', () => {
+      const scenario = new AttackScenario({ extensions });
+      const long = 'x'.repeat(60_000);
+      const names = [
+        '\0',
+        '\n',
+        ' ',
+        '__proto__',
+        'constructor',
+        '\ud800',
+        'é'.repeat(127),
+        'é'.repeat(128),
+        'n'.repeat(256),
+        '',
+      ];
+      scenario.runWhile(3, 2_000, (time) => {
+        for (const name of names) scenario.attackAll(rumor(name, time + 1, `${name.slice(0, 3)} ${time}`));
+        scenario.attackAll(rumor('large', time + 1, long));
+      });
+      scenario.run(2_000);
+      scenario.expectAllDelivered();
+      for (const { counters, node } of scenario.nodes) {
+        expect(counters.drops['bad-name']).toBe(9);
+        expect(node.nextId('__proto__')).toBe(4);
+        expect(node.nextId('large')).toBe(4);
+        expect(node.nextId('n'.repeat(256))).toBe(1);
+      }
+    });
   });
-});

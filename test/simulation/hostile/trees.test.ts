@@ -20,7 +20,6 @@ import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../../support/m
 import { textOf } from '../../support/messages.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { seededLinks } from '../../support/spread.js';
-import { sampleUnlessThorough } from '../../support/thorough.js';
 
 /**
  * Returns the false tree entry that an attacker sends for an origin. The attacker knows of the rumors below `nextId`.
@@ -146,13 +145,15 @@ function maxLatency(links: Links, lie: Lie, seed: number): number {
 }
 
 describe.each(Object.keys(GRAPHS))('tree strategy with a hostile neighbor %s', (graph) => {
-  // The default test run covers each attack in only one of the two graphs.
-  const lies = sampleUnlessThorough(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
-  test.each(lies)('a neighbor that %s delays no message by more than two anti-entropy intervals', (lie) => {
-    for (const seed of seeds(1))
-      expect(
-        maxLatency((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
-        replayHint(seed),
-      ).toBeLessThanOrEqual(2_000);
-  });
+  // `make test-all` covers each attack in only one of the two graphs.
+  for (const lie of Object.keys(LIES))
+    test(`a neighbor that ${lie} delays no message by more than two anti-entropy intervals`, {
+      tags: [lie.startsWith('claims') === graph.endsWith('ring') ? 'slow' : 'extended'],
+    }, () => {
+      for (const seed of seeds(1))
+        expect(
+          maxLatency((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
+          replayHint(seed),
+        ).toBeLessThanOrEqual(2_000);
+    });
 });

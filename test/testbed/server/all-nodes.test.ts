@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests for watching all nodes of a network at once. Clients can resume such a watch after a node restarts.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';

@@ -1,8 +1,4 @@
-/**
- * Tests PollEventLoop.
- *
- * @module-tag real-time
- */
+// Tests PollEventLoop.
 
 import { describe, expect, test } from 'vitest';
 import { fromDuration, fromTimestamp, toDuration } from '../../../clients/typescript/src/durations.js';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests the explanations of private messages and downloads on the network server.
 
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { Client, credentials, Metadata as RawMetadata, type ServiceError } from '@grpc/grpc-js';
 import { createClient, Metadata } from 'nice-grpc';
 import { expect, test } from 'vitest';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests for opening an existing network, and for reusing the name of a deleted network.
 import { expect, test } from 'vitest';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests that resume tokens and watches do not carry over from one network to another.
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Network } from '../../../clients/typescript/src/network.js';

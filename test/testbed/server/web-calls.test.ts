@@ -25,7 +25,6 @@ import {
 } from '@connectrpc/connect-node';
 import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../../src/gen/descriptors.js';
-import { sampleUnlessThorough } from '../../support/thorough.js';
 import { networkRequest, startTestServer, type TestServer } from './test-server.js';
 
 const REGISTRY: Registry = createFileRegistry(
@@ -188,16 +187,17 @@ function maskRandomValues(outcome: CallOutcome): CallOutcome {
   ) as CallOutcome;
 }
 
-const OTHERS = sampleUnlessThorough(['curl', 'Connect'] as const, (caller) => caller === 'curl');
-
-test(`every method returns the same result over ${OTHERS.join(' and ')} as over gRPC`, {
-  timeout: 60_000,
-}, async () => {
-  const server = await startTestServer({ page: 'none' });
-  const expected = await callAll(server, 'gRPC');
-  expect(Object.values(expected).filter((outcome) => 'response' in outcome).length).toBeGreaterThan(METHODS.length / 2);
-  for (const caller of OTHERS) expect(await callAll(server, caller)).toEqual(expected);
-});
+for (const caller of ['curl', 'Connect'] as const)
+  test(`every method returns the same result over ${caller} as over gRPC`, {
+    tags: [caller === 'curl' ? 'slow' : 'extended'],
+  }, async () => {
+    const server = await startTestServer({ page: 'none' });
+    const expected = await callAll(server, 'gRPC');
+    expect(Object.values(expected).filter((outcome) => 'response' in outcome).length).toBeGreaterThan(
+      METHODS.length / 2,
+    );
+    expect(await callAll(server, caller)).toEqual(expected);
+  });
 
 test('gRPC-Web calls return the same responses and errors as gRPC calls', async () => {
   const { address, internalErrors } = await startTestServer({ page: 'none' });

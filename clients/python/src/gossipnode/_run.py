@@ -9,9 +9,9 @@ import sys
 from typing import Any
 
 from ._client import send_command
-from ._stdio import run_in_virtual_time
-from ._sockets import SocketHost
 from ._config import NodeConfig
+from ._sockets import SocketHost
+from ._stdio import run_in_virtual_time
 from .command import Command
 from .node import Node
 

@@ -17,8 +17,8 @@ from contextlib import redirect_stdout
 from functools import partial
 from typing import Any, Callable, TextIO
 
-from ._host import Host
 from ._config import NodeConfig
+from ._host import Host
 from .command import Command
 from .node import Node, RefusedError
 

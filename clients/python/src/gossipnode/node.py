@@ -5,9 +5,9 @@ from __future__ import annotations
 import random
 from typing import Any, Callable
 
+from ._config import NodeConfig
 from ._host import Host, Timer
 from ._printed_lines import print_command, print_message
-from ._config import NodeConfig
 from .command import Command
 from .packets import (
     DataReply,
@@ -22,7 +22,6 @@ from .packets import (
     decode_packet,
     encode_packet,
 )
-
 
 _HANDLER_NAMES = {
     SimpleMessage: "on_simple",

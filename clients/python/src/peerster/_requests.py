@@ -113,7 +113,9 @@ def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef, top
 
 def member_filter(state: str | Iterable[str], tags: Mapping[str, str] | None) -> pb.MemberFilter:
     states = [state] if isinstance(state, str) else state
-    return pb.MemberFilter(states=[enum_value("state", MemberState, pb.MemberState, each) for each in states], tags=tags)
+    return pb.MemberFilter(
+        states=[enum_value("state", MemberState, pb.MemberState, each) for each in states], tags=tags
+    )
 
 
 def event_kinds(kinds: Iterable[str]) -> list[pb.EventKind.ValueType]:

@@ -13,7 +13,7 @@ import { replayHint, seeds } from '../../../support/seeds.js';
 import { makeTestDirectory, newDirectory } from '../../../support/test-directory.js';
 
 /**
- * Time without any progress after which the workload counts as hung. `make test` runs this file at low priority, so the
+ * Time without any progress after which the workload counts as hung. On a busy machine, the
  * workload can be starved of CPU time for long periods.
  */
 const HANG_TIMEOUT_MS = 180_000;

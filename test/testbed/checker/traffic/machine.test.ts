@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { spawn } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { type Packet, rumor, status } from '../../../../src/core/protocol/packet.js';

@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Unit tests for the parts of the attached engine: outbound links, clock offset estimation, update coalescing and
 // attachment order.
 

@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { existsSync } from 'node:fs';
 import { createChannel, createClient } from 'nice-grpc';
 import { describe, expect, onTestFinished, test } from 'vitest';

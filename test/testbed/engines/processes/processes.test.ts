@@ -1,4 +1,3 @@
-// @module-tag real-time
 // Tests for the building blocks of the `processes` engine: process supervision, output handling and node flags.
 
 import { EventEmitter } from 'node:events';

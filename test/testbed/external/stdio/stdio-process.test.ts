@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { NamedTimers } from '../../../../src/testbed/engines/emulated/stdio-driver.js';
 import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/stdio-manager.js';

@@ -23,7 +23,6 @@ import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
 import { fakePrograms } from '../../../support/fake-programs.js';
 import { runScenarioOnce } from '../../../support/scenarios.js';
-import { sampleUnlessThorough } from '../../../support/thorough.js';
 import { read } from '../../scenario/yaml/files.js';
 
 const NETWORK = `
@@ -325,9 +324,7 @@ end: 4 s
 
 describe('expandGeneratedEvents', () => {
   test.each([
-    ...sampleUnlessThorough(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
-      (topology) => `nodes: 12\ntopology: ${topology}`,
-    ),
+    ...['line', 'regular:9', 'erdos'].map((topology) => `nodes: 12\ntopology: ${topology}`),
     'nodes: 9\ntopology: ring\ntimeline: [{at: 1 s, partition: [[n1, n2], "*"], id: a}, {at: 2 s, heal: a}, {at: 1 s, publish: {from: n1, text: hi}}]',
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',

@@ -9,7 +9,7 @@ from urllib.parse import quote
 from peerster._deadline import Deadline
 from peerster._requests import Seconds
 from peerster.aio._grpc import ResponseStream, StreamReader, unary_result
-from peerster.errors import PeersterError, describe_timeout, translate_errors, timed_out
+from peerster.errors import PeersterError, describe_timeout, timed_out, translate_errors
 
 if TYPE_CHECKING:
     from peerster.aio._grpc import StreamUnaryMultiCallable, UnaryStreamMultiCallable, UnaryUnaryMultiCallable

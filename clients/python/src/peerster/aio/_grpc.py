@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     from grpc.aio import UnaryStreamMultiCallable as UnaryStreamMultiCallable
     from grpc.aio import UnaryUnaryMultiCallable as UnaryUnaryMultiCallable
 
-    from peerster.v1alpha.network_pb2_grpc import NetworkServiceAsyncStub
     from peerster.v1.node_pb2_grpc import NodeServiceAsyncStub
+    from peerster.v1alpha.network_pb2_grpc import NetworkServiceAsyncStub
 
-from peerster._credentials import Credentials
 from peerster._channel_options import OPTIONS, TLS_OPTIONS
+from peerster._credentials import Credentials
 from peerster.errors import client_closed
-from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 from peerster.v1.node_pb2_grpc import NodeServiceStub
+from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 
 Channel = grpc.aio.Channel
 sleep = asyncio.sleep

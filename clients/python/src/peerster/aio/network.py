@@ -8,9 +8,9 @@ removes or restarts nodes. The synchronous client also reloads it whenever ``nod
 from __future__ import annotations
 
 import os
+import threading
 import warnings
 from collections import Counter
-import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType

@@ -1,4 +1,4 @@
 """The synchronous client, which ``peerster`` re-exports.
 
-scripts/clients/unasync.py generates every module except ``_grpc`` from ``peerster.aio``.
+scripts/generate/unasync.py generates every module except ``_grpc`` from ``peerster.aio``.
 """

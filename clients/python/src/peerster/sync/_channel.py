@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Helpers for unary, paginated and streaming RPCs. All helpers raise PeersterError."""
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from urllib.parse import quote
 from peerster._deadline import Deadline
 from peerster._requests import Seconds
 from peerster.sync._grpc import ResponseStream, StreamReader, unary_result
-from peerster.errors import PeersterError, describe_timeout, translate_errors, timed_out
+from peerster.errors import PeersterError, describe_timeout, timed_out, translate_errors
 
 if TYPE_CHECKING:
     from peerster.sync._grpc import StreamUnaryMultiCallable, UnaryStreamMultiCallable, UnaryUnaryMultiCallable

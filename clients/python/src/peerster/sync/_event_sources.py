@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """The two sources of events for an ``EventLoop``: a network server and a standalone node.
 
 Both follow the contract of NetworkService.PollEventLoop. A poll returns one event, or no event once the deadline has

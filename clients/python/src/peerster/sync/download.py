@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Progress reporting for file downloads."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """An event loop that runs applications on the nodes of a network, or on one standalone node.
 
 The loop polls its source before every handler and every timer. Virtual time stops between polls, which makes a run

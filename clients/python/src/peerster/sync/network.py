@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Client for a network of gossip nodes on any engine.
 
 A ``Network`` caches the names and gossip addresses of its nodes, because properties, ``len`` and iteration cannot make
@@ -9,9 +9,9 @@ removes or restarts nodes. The synchronous client also reloads it whenever ``nod
 from __future__ import annotations
 
 import os
+import threading
 import warnings
 from collections import Counter
-import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType

@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Client for a single gossip node.
 
 A ``Node`` is one of three kinds, which differ only in their lifecycle methods:

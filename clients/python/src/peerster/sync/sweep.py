@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Parameter sweeps over a network file."""
 
 from __future__ import annotations

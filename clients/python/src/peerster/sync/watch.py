@@ -1,4 +1,4 @@
-# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Streams of messages and of cluster members that survive lost connections and node restarts.
 
 A watch is subscribed, reconnecting or closed. After a transient error, it resubscribes with exponential backoff. A

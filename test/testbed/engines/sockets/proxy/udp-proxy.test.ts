@@ -1,4 +1,3 @@
-// @module-tag real-time
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -15,7 +15,7 @@ WORDS = {
     "__anext__": "__next__",
     "anext": "next",
 }
-HEADER = "# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.\n"
+HEADER = "# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.\n"
 
 
 def without_async(source: str) -> str:

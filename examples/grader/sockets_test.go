@@ -1,5 +1,3 @@
-//go:build thorough
-
 package main
 
 import (
@@ -8,6 +6,7 @@ import (
 )
 
 func TestBuiltInNodePassesOnRealSockets(t *testing.T) {
+	skipIfShort(t)
 	for _, engine := range []string{"local", "processes"} {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
@@ -21,6 +20,7 @@ func TestBuiltInNodePassesOnRealSockets(t *testing.T) {
 const directory = "../../test/fixtures/go-node"
 
 func TestCorrectSubmissionPassesUnlessMachineIsOverloaded(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	if status, output := runGrader(t, "", "-submission", directory); output != "PASS\n" && status != 3 {
 		t.Fatalf("status %d: %s", status, output)
@@ -28,11 +28,19 @@ func TestCorrectSubmissionPassesUnlessMachineIsOverloaded(t *testing.T) {
 }
 
 func TestSubmissionWithZeroBasedIDsFailsRequirementG1(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	status, output := runGrader(t, "ids-start-at-0", "-submission", directory, "-within", "2s")
 	// On an overloaded machine, the submission's client may fail to reach the node, which then sends nothing.
 	isReported := strings.Contains(output, "\nG1: ") || strings.Contains(output, "client")
 	if status != 3 && (status != 1 || !isReported) {
 		t.Fatalf("status %d: %s", status, output)
+	}
+}
+
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("skipping real sockets in short mode")
 	}
 }

@@ -1,21 +1,19 @@
 // Runs child processes and buffers their output, so that concurrent checks do not interleave their lines.
 import { spawn } from 'node:child_process';
-import { firstLine } from './outcomes.mjs';
 
 /**
  * Runs a program until it exits. Resolves to its exit status (undefined if it could not be started or was killed), its
- * combined `output` and its `stdout`. If `isLowPriority` is set, the program runs at low CPU priority.
+ * combined `output` and its `stdout`.
  *
  * @param {string} program
  * @param {readonly string[]} argv
- * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, isLowPriority?: boolean }} [options]
+ * @param {{ cwd?: string, env?: NodeJS.ProcessEnv }} [options]
  */
-export function run(program, argv, { cwd, env = {}, isLowPriority = false } = {}) {
+export function run(program, argv, { cwd, env = {} } = {}) {
   return new Promise((resolve) => {
     let output = '';
     let stdout = '';
-    const command = [...(isLowPriority ? ['nice', '-n', '10'] : []), program, ...argv];
-    const child = spawn(command[0], command.slice(1), {
+    const child = spawn(program, argv, {
       cwd,
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -35,20 +33,4 @@ export async function runOrThrow(program, argv, options) {
   const { status, output } = await run(program, argv, options);
   if (status !== 0) throw new Error(`${program} ${argv.join(' ')} exited with status ${status}: ${output}`);
   return output;
-}
-
-/**
- * Runs a program as a single check, and prints the program's output if it fails.
- *
- * @returns {Promise<import('./outcomes.mjs').Outcome[]>}
- */
-export async function runCheck(name, program, argv, options) {
-  const since = performance.now();
-  const { status, output } = await run(program, argv, options);
-  const seconds = (performance.now() - since) / 1_000;
-  console.log(`${status === 0 ? ' ok ' : 'FAIL'}  ${name} (${seconds.toFixed(1)} s)`);
-  for (const note of output.match(/^NOTE .*$/gm) ?? []) console.log(`      ${note}`);
-  if (status === 0) return [{ name, status: 'passed', seconds }];
-  console.log(`${[program, ...argv].join(' ')}\n${output}`);
-  return [{ name, status: 'failed', note: firstLine(output) }];
 }

@@ -1,0 +1,128 @@
+# The steps of `make test`, `make test-all` and `make verify CHECK=extended`. Each step is a target that also runs alone,
+# for example `make test-python`.
+
+TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated \
+	test-smoke test-python test-go
+ALL_STEPS := $(TEST_STEPS) check-references check-spelling check-unused check-python-style check-python-types \
+	check-go-style check-go-platforms test-slow test-python-slow test-go-gossipnode test-go-grader test-go-counter \
+	test-e2e test-tutorials test-web check-site
+EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
+.PHONY: $(EXTENDED_STEPS)
+
+# The steps that are skipped if a language is not installed.
+STEPS_NEEDING_python := test-python% check-python% check-site check-regenerated release
+STEPS_NEEDING_go := test-go% check-go% check-site check-regenerated release
+
+REPORTS := .cache/reports
+
+# Runs the steps $(1) with the variables $(2), even after a failure, and prints a summary that ignores the tests with
+# the Vitest tags $(3).
+define run-steps
+rm -rf $(REPORTS) && mkdir -p $(REPORTS)
+$(eval SKIPPED := $(filter $(foreach language,$(MISSING_LANGUAGES),$(STEPS_NEEDING_$(language))),$(1)))
+$(MAKE) --keep-going $(2) $(patsubst %,$(REPORTS)/%.passed,$(filter-out $(SKIPPED),$(1))) || true
+node scripts/check/summary.mjs $(SKIPPED:%=--skipped=%) $(3:%=--ignore-tag=%) $(REPORTS) $(1)
+endef
+
+$(EXTENDED_STEPS:%=$(REPORTS)/%.passed): $(REPORTS)/%.passed: %
+	@touch $@
+
+# Static checks
+
+check-format: dev-packages
+	npm run --silent lint:format
+
+# With --type-check, the linter also reports type errors.
+check-types: dev-packages
+	npm run --silent lint:code -- --type-check
+
+check-proto: dev-packages
+	npm run --silent lint:proto
+	node scripts/check/breaking-changes.mjs
+
+check-generated: need-node
+	node scripts/generate/checksums.mjs
+
+check-references: dev-packages
+	node scripts/docs/main.mjs --check
+
+check-spelling: dev-packages
+	npm run --silent lint:spelling
+
+check-unused: dev-packages
+	npm run --silent lint:unused
+
+check-python-style: venv
+	$(VENV)/bin/ruff check
+	$(VENV)/bin/ruff format --check
+
+check-python-types: venv
+	cd clients/python && ../../$(VENV)/bin/mypy
+
+# `go vet` omits bench/jetstream, which requires a newer Go than the clients do.
+check-go-style:
+	! gofmt -l bench clients examples test 2>&1 | sed 's/^/gofmt: /' | grep .
+	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node; \
+		do go vet -C $$module ./... || exit; done
+
+check-go-platforms:
+	sh scripts/check/cross-compile.sh $(if $(EXTENDED),./...)
+
+check-site: dev-build
+	node scripts/docs/site.mjs --check
+
+check-regenerated: generate
+	git diff --exit-code --stat -- scripts/generate/checksums.json src/gen clients
+
+check-npm-package: dev-build
+	node scripts/release/check-package.mjs
+
+# Tests. EXTENDED=1 adds the extended tests, and RACE=1 runs the Go client's tests under the race detector.
+
+# The tests start hundreds of processes. Node.js starts twice as fast without extra certificates, and Python starts faster
+# if it may cache bytecode. Some tests run Make, which must not inherit the options of this run.
+TEST_ENV := env -u NODE_EXTRA_CA_CERTS -u PYTHONDONTWRITEBYTECODE -u MAKEFLAGS -u MAKELEVEL -u PEERSTER_PROGRAM
+
+VITEST = $(TEST_ENV) npx vitest run $(if $(EXTENDED),,--tags-filter='not extended') \
+	--reporter=default --reporter=json --outputFile=$(REPORTS)/$@.json
+
+test-in-process: dev-packages
+	$(VITEST) --project=in-process --tags-filter='not slow'
+
+test-slow: dev-packages
+	$(VITEST) --project=in-process --tags-filter=slow
+
+test-smoke test-e2e test-tutorials test-web: test-%: dev-build
+	$(VITEST) --project=$*
+
+# Delays and reorders the API responses that the web UI receives.
+test-web-delayed: dev-build
+	PEERSTER_LATE=1 $(VITEST) --project=web --tags-filter='not extended'
+
+PYTEST = $(TEST_ENV) $(VENV)/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup \
+	--peerster-seed=$(PEERSTER_DEFAULT_SEED) --junit-xml=$(REPORTS)/$@.xml
+
+test-python: dev-build venv
+	$(PYTEST) -m 'not slow and not extended'
+
+test-python-slow: dev-build venv
+	$(PYTEST) -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
+
+# gotestsum runs `go test` and writes a JUnit report. This is its last version that builds with Go 1.23.
+GOTESTSUM := .cache/go/bin/gotestsum
+$(GOTESTSUM):
+	GOBIN="$(CURDIR)/$(@D)" go install gotest.tools/gotestsum@v1.12.3
+
+# Tests the Go module in the directory $(1) with the flags $(2). Go's result cache does not track the built program.
+go-test = cd $(1) && $(TEST_ENV) "$(CURDIR)/$(GOTESTSUM)" --format-hide-empty-pkg --hide-summary=skipped \
+	--junitfile="$(CURDIR)/$(REPORTS)/$@.xml" -- -count=1 -vet=off $(if $(EXTENDED),-race,-short $(2)) ./...
+
+test-go test-go-gossipnode test-go-grader test-go-counter: dev-build $(GOTESTSUM)
+test-go:
+	$(call go-test,clients/go,$(if $(RACE),-race))
+test-go-gossipnode:
+	$(call go-test,clients/go/gossipnode,$(if $(RACE),-race))
+test-go-grader:
+	$(call go-test,examples/grader)
+test-go-counter:
+	$(call go-test,examples/counter/go)

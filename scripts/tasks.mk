@@ -1,0 +1,206 @@
+# The long-running checks of `make verify` and the generators of `make figures`. Both commands list the `##` comments
+# below, which give the approximate duration on two cores. .github/workflows/nightly.yml runs every `verify-` target.
+
+CHECKS := $(shell sed -n 's/^verify-\([a-z-]*\):.*/\1/p' scripts/tasks.mk)
+FIGURES := $(shell sed -n 's/^figure-\([a-z-]*\):.*/\1/p' scripts/tasks.mk)
+TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
+.PHONY: $(TASKS)
+$(TASKS): dev-build
+
+# Prints the name and the comments of each target that starts with the prefix $(1).
+list-tasks = awk -F : '/^\#\# / { help = help "\n    " substr($$0, 4); next } \
+	sub(/^$(1)-/, "") { print "\n" $$1 help } { help = "" }' scripts/tasks.mk
+# Stops Make unless the variable named $(1) is one of the words $(2).
+require-one-of = $(if $(filter $($(1)),$(2)),,$(error invalid $(1) value "$($(1))": must be one of $(2)))
+# Stops Make if ARGS is set, because the arguments would be ignored.
+reject-args = $(if $(ARGS),$(error $(or $(1),$@ does not accept ARGS)))
+
+## Runs `make test-all` with random seeds and the extended tests, regenerates all code and builds the packages.
+## Duration: 45 minutes
+## Requires: Cargo, a JDK and the tools for `make test-all`
+verify-extended:
+	$(call reject-args)
+	@$(call run-steps,$(EXTENDED_STEPS),EXTENDED=1)
+
+## Applies each mutant of a safety property in test/mutants, and checks that a test fails.
+## Duration: minutes
+## ARGS: [MUTANT]...
+verify-mutants:
+	@node scripts/verify/mutants.mjs $(ARGS)
+
+## Runs the randomized network simulations with 1,000 seeds each, or replays one seed.
+## Duration: minutes
+## ARGS: [--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|swarm]
+verify-simulation:
+	@node scripts/verify/simulation.mjs $(ARGS)
+
+## Checks failure detection, healing and idle traffic in emulated clusters of up to 1,000 members.
+## Duration: hours
+## Requires: 4 GiB of memory per job
+## ARGS: [--seeds=N | --seed=N] [--encryption=both|on|off] [--jobs=N] [SCENARIO]...
+verify-membership:
+	@node scripts/verify/membership.mjs $(ARGS)
+
+## Checks failure detection, key rotation, congestion control, idle traffic and a chain of hosts with real processes.
+## Duration: 5 minutes
+## Requires: Linux with user namespaces, iproute2
+## ARGS: [--runs=1] [failure] [rotation] [burst] [joiner] [idle] [chain]
+verify-real-clusters:
+	@node scripts/verify/real-clusters/main.mjs $(ARGS)
+
+## Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.
+## Duration: minutes
+## ARGS: [--seeds=200 | --seed=N]
+verify-engines:
+	@node scripts/verify/engines.mjs $(ARGS)
+
+## Checks that 1,000 seeded networks produce the same digests on Node 20, Node 22 and Chromium.
+## Duration: minutes
+## Requires: Chromium (optional); installs the other Node.js versions from npm
+## ARGS: [SEEDS]
+verify-determinism:
+	@node scripts/verify/determinism.mjs $(ARGS)
+
+## Sends ten million hostile datagrams to three nodes and checks their traffic, memory and CPU limits.
+## Duration: 1 hour
+## ARGS: [DATAGRAMS [SEED]]
+verify-fuzz:
+	@node bench/run.mjs fuzz $(ARGS)
+
+## Kills real nodes and simulates power failures, and checks that no acknowledged message is lost.
+## Duration: minutes
+## ARGS: [--kills=100]
+verify-crash-recovery:
+	@node scripts/verify/crash-recovery.mjs $(ARGS)
+
+## Kills the nodes of a real cluster and wipes their disks, and checks delivery, memory use and disk use.
+## Duration: 30 minutes
+## ARGS: [--minutes=30] [--seed=N]
+verify-soak:
+	@node scripts/verify/soak.mjs $(ARGS)
+
+## Checks that examples/board counts each delivery once while its processes are killed at random.
+## Duration: 10 minutes
+## Requires: Python
+## ARGS: [SECONDS]
+verify-exactly-once: venv
+	@node scripts/verify/exactly-once.mjs $(ARGS)
+
+## Checks the latency and duplicate rate of tree dissemination among 1,000 and 10,000 emulated nodes.
+## Duration: minutes
+## Requires: 6 GiB of memory
+verify-broadcast-trees:
+	$(call reject-args)
+	@node studies/measure.mjs studies/trees/main.ts
+
+## Checks that all engines give similar results for six network files, and writes docs/studies/engine-agreement.md.
+## Duration: 10 minutes
+## ARGS: [--runs=10] [--only=NETWORK]
+verify-engine-agreement:
+	@node scripts/verify/engine-agreement.mjs --check $(ARGS)
+
+## Injects bugs into the protocol or into stdio nodes, and checks that each shrinks to a small counterexample.
+## Duration: minutes
+## Requires: Go and Python for `nodes`
+## ARGS: [nodes] [NAME_SUBSTRING]...
+verify-shrinking:
+	@node scripts/verify/shrinking.mjs $(ARGS)
+
+## Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.
+## Duration: minutes
+## ARGS: [--runs=10000] [--shards=20]
+verify-sweep-resume:
+	@node scripts/verify/sweep-resume.mjs $(ARGS)
+
+## Checks that the conformance checker passes correct variants of a Go node and fails the faulty variants.
+## Duration: 1 hour
+## Requires: Go
+## ARGS: [--runs=50] [--mutant-runs=10] [--concurrency=4] [VARIANT]...
+verify-checker-accuracy:
+	@node scripts/verify/checker-accuracy.mjs $(ARGS)
+
+## Checks that no violation is reported for Peerster's own node while other programs load the CPU.
+## Duration: hours
+## ARGS: [--runs=200] [--loads=0,50,100] [--concurrency=1]
+verify-false-positives:
+	@node scripts/verify/false-positives.mjs $(ARGS)
+
+## Grades every variant of the test nodes, and checks that the printed commands reproduce each failure.
+## Duration: 1 hour, or minutes with --quick
+## Requires: Go
+## ARGS: [--quick] [--jobs=4] [VARIANT]...
+verify-grading-variants:
+	@node scripts/verify/grading/variants.mjs $(ARGS)
+
+## Builds the documentation site, and checks that no page or table is too wide for a desktop or a phone.
+## Duration: minutes
+## Requires: Chromium, Go, Python
+verify-docs-overflow:
+	$(call reject-args)
+	@node scripts/verify/docs-overflow.mjs
+
+## Tests the image, the Compose file, and backup and restore from examples/containers.
+## Duration: minutes
+## Requires: Debian and root; installs podman
+## ARGS: [BASE_IMAGE]
+verify-containers:
+	@node scripts/verify/containers/main.mjs $(ARGS)
+
+## Tests a sweep on Slurm, and rendered networks against the Kubernetes schemas, podman and Compose.
+## Duration: minutes
+## Requires: Debian and root; installs Slurm and podman
+## ARGS: [TEST_NAME_SUBSTRING]...
+verify-cluster:
+	@node scripts/verify/cluster/main.mjs $(ARGS)
+
+## Deploys, scales and updates clusters under load on a one-node Kubernetes cluster in its own namespaces.
+## Duration: 10 minutes
+## Requires: Debian, root and micromamba; installs containerd, podman and Kubernetes
+## ARGS: [GROUP_NAME_SUBSTRING]...
+verify-kubernetes:
+	@node scripts/verify/kubernetes/main.mjs $(ARGS)
+
+## Records the animation of `make run` as docs/media/run.svg.
+## Duration: 1 minute
+figure-demo:
+	$(call reject-args)
+	@node studies/measure.mjs scripts/media/demo.ts
+
+## Records screenshots of the web UI and the HTML report as docs/media/page-*.png.
+## Duration: minutes
+## Requires: Chromium
+## ARGS: [network] [lesson] [cluster] [node] [report]
+figure-screenshots:
+	@node scripts/media/screenshots/main.mjs $(ARGS)
+
+## Monitors five nodes with the dashboard in examples/monitoring and draws docs/media/dashboard.svg.
+## Duration: 3 minutes
+## Requires: Prometheus
+figure-dashboard:
+	$(call reject-args)
+	@node scripts/media/dashboard.mjs
+
+## Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.
+## Duration: minutes
+figure-theory:
+	$(call reject-args)
+	@node studies/measure.mjs studies/theory/main.ts
+
+## Measures bulk transfers on emulated bottlenecks, and updates docs/studies/congestion.md.
+## Duration: 1 minute
+figure-congestion:
+	$(call reject-args)
+	@node studies/measure.mjs studies/congestion/main.ts
+
+## Compares failure detection, idle traffic and memory use with Serf, and updates docs/studies/serf.md.
+## Duration: 10 minutes
+## Requires: Linux with user namespaces, iproute2, Serf
+## ARGS: [--runs=5]
+figure-serf:
+	@node scripts/verify/real-clusters/compare.mjs $(ARGS)
+
+## Runs the parameter studies, and writes the pages in docs/studies and their figures.
+## Duration: minutes
+## ARGS: [dissemination] [protocols] [--runs=30]
+figure-studies:
+	@node studies/sweeps/main.mjs $(ARGS)

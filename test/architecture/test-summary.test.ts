@@ -1,0 +1,88 @@
+// Tests scripts/check/summary.mjs, which decides whether `make test` and CI pass.
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { newDirectory } from '../support/test-directory.js';
+import { ROOT } from './sources.js';
+
+/** Runs the script on a directory with the given files, on a machine without Python and Go. */
+function summarize(args: readonly string[], files: Readonly<Record<string, string>>, CI = '') {
+  const cwd = newDirectory();
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+  const argv = [join(ROOT, 'scripts/check/summary.mjs'), '.', ...args];
+  const { status, stdout } = spawnSync(process.execPath, argv, { cwd, env: { CI, PATH: cwd }, encoding: 'utf8' });
+  return { status, stdout, failures: stdout.match(/(?<=^FAIL {2}).*/gm), totals: stdout.trimEnd().split('\n').at(-1) };
+}
+
+function vitestReport(status: string, ...tests: readonly object[]): string {
+  const assertionResults = tests.map((result) => ({ ancestorTitles: [], tags: [], meta: {}, ...result }));
+  return JSON.stringify({ testResults: [{ name: 'a.test.ts', status, assertionResults }] });
+}
+
+function junitReport(tests: Readonly<Record<string, string>>): string {
+  const cases = Object.entries(tests).map(
+    ([name, body]) => `<testcase classname="a" name="${name}">${body}</testcase>`,
+  );
+  return `<testsuites><testsuite>${cases.join('')}</testsuite></testsuites>`;
+}
+
+describe('the test summary', () => {
+  test('the summary names failed checks, failed tests, files that did not load and runners that crashed', () => {
+    const summary = summarize(['format', 'types', 'unit', 'broken', 'crashed', 'python'], {
+      'format.passed': '',
+      'unit.json': vitestReport('failed', { title: 'adds', status: 'failed' }),
+      'broken.json': vitestReport('failed'),
+      'crashed.xml': junitReport({ first: '' }),
+      'python.xml': junitReport({ asserts: '<failure/>', raises: '<error/>' }),
+    });
+    expect(summary).toMatchObject({
+      status: 1,
+      failures: ['make types', 'a.test.ts > adds', 'a.test.ts', 'make crashed', 'a > asserts', 'a > raises'],
+      totals: '2 passed, 6 failed',
+    });
+  });
+
+  test('the summary counts each test once and ignores the tests that the suite does not select', () => {
+    const extended = { title: 'large', status: 'skipped', tags: ['extended'] };
+    const files = {
+      'fast.passed': '',
+      'fast.json': vitestReport(
+        'passed',
+        { title: 'a', status: 'passed' },
+        { title: 'b', status: 'skipped' },
+        extended,
+      ),
+      'slow.passed': '',
+      'slow.json': vitestReport(
+        'passed',
+        { title: 'a', status: 'skipped' },
+        { title: 'b', status: 'passed' },
+        extended,
+      ),
+      'go.passed': '',
+      'go.xml': junitReport({ short: '', long: '<skipped message="skipping in short mode&#xA;--- SKIP: long (0s)"/>' }),
+    };
+    expect(summarize(['--ignore-tag=extended', 'fast', 'slow', 'go'], files, 'true')).toMatchObject({
+      status: 0,
+      totals: '3 passed, 0 failed',
+    });
+  });
+
+  test('the summary explains skipped tests, and counts them as failures if CI is set', () => {
+    const args = ['--skipped=test-go', 'test-go', 'web', 'python'];
+    const files = {
+      'web.passed': '',
+      'web.json': vitestReport('passed', { title: 'opens', status: 'skipped', meta: { skipReason: 'No browser.' } }),
+      'python.passed': '',
+      'python.xml': junitReport({ grades: '<skipped message="requires go"/>' }),
+    };
+    const local = summarize(args, files);
+    expect(local).toMatchObject({ status: 0, totals: '0 passed, 0 failed, 3 skipped' });
+    expect(local.stdout).toMatch(
+      /make test-go\nSKIP {2}No browser.\s+a.test.ts > opens\nSKIP {2}requires go\s+a > grades/,
+    );
+    expect(local.stdout).toContain('Go is not available. Install it with');
+    expect(summarize(args, files, 'true')).toMatchObject({ status: 1, totals: '0 passed, 3 failed' });
+  });
+});
