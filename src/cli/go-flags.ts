@@ -45,9 +45,6 @@ export interface Flag {
 /** Flags grouped by their heading in the help text, in display order. */
 export type FlagGroups = Readonly<Record<string, readonly Flag[]>>;
 
-/** Flags that no longer exist, each with an explanation of what to use instead. */
-export type RemovedFlags = Readonly<Record<string, string>>;
-
 /** The parsed values of Go-style flags, including values from environment variables. */
 export interface FlagValues {
   /** Returns the last value of a flag, or its default if the flag is unset. Boolean values are 'true' or 'false'. */
@@ -81,21 +78,16 @@ const FALSE_VALUES = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
  * Unlike Go's parser, this function rejects positional arguments, because a forgotten dash would otherwise cause all
  * later flags to be ignored.
  *
- * @throws UsageError if a flag is unknown or removed, or if its value is missing or invalid.
+ * @throws UsageError if a flag is unknown, or if its value is missing or invalid.
  * @throws HelpRequestedError if the arguments ask for help.
  */
 export function parseFlags(
   flags: readonly Flag[],
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-  removed: RemovedFlags = {},
 ): FlagValues {
   const values = new Map<string, readonly string[]>();
-  for (let i = 0; i < argv.length; ) i += readFlag(flags, removed, argv, i, values);
-  for (const [name, advice] of Object.entries(removed)) {
-    const variable = envVarForFlag({ name });
-    if (readEnvVar(env, variable) !== undefined) throw new UsageError(`cannot use ${variable}: ${advice}`);
-  }
+  for (let i = 0; i < argv.length; ) i += readFlag(flags, argv, i, values);
   const commandLineFlags = new Set(values.keys());
   for (const flag of flags) if (!values.has(flag.name)) values.set(flag.name, readEnvironment(flag, env));
   return {
@@ -131,7 +123,6 @@ function withDashes(name: string): string {
 /** Parses the flag at `argv[i]`, records its value and returns the number of arguments consumed. */
 function readFlag(
   flags: readonly Flag[],
-  removed: RemovedFlags,
   argv: readonly string[],
   i: number,
   values: Map<string, readonly string[]>,
@@ -141,7 +132,6 @@ function readFlag(
   const [, name, attached] = match as unknown as [string, string, string | undefined];
   const flag = flags.find((candidate) => candidate.name === name || candidate.alias === name);
   if (flag === undefined && (name === 'h' || name === 'help')) throw new HelpRequestedError();
-  if (Object.hasOwn(removed, name)) throw new UsageError(`cannot use --${name}: ${removed[name]}`);
   if (flag === undefined) throw new UsageError(describeUnknownFlag(flags, name, argv[i] as string));
   const label = withDashes(flag.name);
   const value = attached ?? (isBooleanFlag(flag) ? 'true' : argv[i + 1]);
@@ -231,7 +221,6 @@ interface GoCommandOptions {
   /** Help text that precedes the list of flags. */
   readonly usage: string;
   readonly flagGroups: FlagGroups;
-  readonly removedFlags?: RemovedFlags;
   /** Help text that follows the list of flags. */
   readonly notes: string;
   /** Whether the help lists each flag's environment variable. This is useful for commands that run as services. */
@@ -241,11 +230,11 @@ interface GoCommandOptions {
 
 /** Creates a command that parses Go-style flags and prints its help on request. */
 export function commandWithGoFlags(options: GoCommandOptions): Command {
-  const { usage, flagGroups, removedFlags, notes, showsVariables, run } = options;
+  const { usage, flagGroups, notes, showsVariables, run } = options;
   const flags = Object.values(flagGroups).flat();
   const command = async (argv: readonly string[], io: Io): Promise<number> => {
     try {
-      return await run(parseFlags(flags, argv, io.env, removedFlags), io);
+      return await run(parseFlags(flags, argv, io.env), io);
     } catch (error) {
       if (!(error instanceof HelpRequestedError)) throw error;
       io.out(`${usage}\n${formatFlagGroups(flagGroups, showsVariables)}\n${notes}`);

@@ -1,7 +1,6 @@
 // The list of commands, the top-level help and the version output. The launcher calls `tryPrintHelpOrVersion` to print
 // help and version without loading the program bundle.
 
-import { SIGNATURES_REMOVED } from '../core/protocol/errors.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
 import type { Io } from './io.js';
@@ -113,7 +112,6 @@ const STOP_COMMANDS = ['leave', 'stop', 'shutdown', 'drain'];
 export function formatUnknownCommand(name: string): string {
   if (STOP_COMMANDS.includes(name))
     return `peerster: unknown command "${name}"; a node hands over its messages and leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n`;
-  if (name === 'keys') return `peerster: unknown command "keys"; ${SIGNATURES_REMOVED}\n`;
   if (name === 'kill') return 'peerster: unknown command "kill"; did you mean "network crash"?\n';
   const names = COMMANDS.map(([command]) => command);
   const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);

@@ -41,14 +41,12 @@ import {
   type NodeArguments,
   type NodeOutputFormat,
   parseNodeArguments,
-  REMOVED_NODE_FLAGS,
 } from './flags.js';
 
 /** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
 export const nodeCommand = commandWithGoFlags({
   usage: NODE_USAGE,
   flagGroups: NODE_FLAG_GROUPS,
-  removedFlags: REMOVED_NODE_FLAGS,
   notes: NODE_HELP_FOOTER,
   showsVariables: true,
   run,

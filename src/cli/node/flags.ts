@@ -7,7 +7,6 @@ import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import { SIGNATURES_REMOVED } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { SETTING_NAMES, type Settings, type SettingValue } from '../../core/protocol/settings.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
@@ -26,7 +25,7 @@ import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
-import { type Flag, type FlagGroups, type FlagValues, parseInteger, type RemovedFlags } from '../go-flags.js';
+import { type Flag, type FlagGroups, type FlagValues, parseInteger } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 import { parseTags } from '../tags.js';
 
@@ -264,12 +263,6 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
 };
 
 export const NODE_FLAGS: readonly Flag[] = Object.values(NODE_FLAG_GROUPS).flat();
-
-export const REMOVED_NODE_FLAGS: RemovedFlags = {
-  sign: SIGNATURES_REMOVED,
-  'sign-key': SIGNATURES_REMOVED,
-  'trusted-keys': SIGNATURES_REMOVED,
-};
 
 export const NODE_USAGE = `Usage: peerster node [FLAGS]
 
@@ -513,7 +506,6 @@ function parseSettingPair(pair: string): [string, SettingValue] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
     throw new UsageError(`invalid --set value "${pair}": must be NAME=VALUE, for example --set=coin=80%`);
-  if (name === 'signatures') throw new UsageError(`cannot use --set=${pair}: ${SIGNATURES_REMOVED}`);
   const setting = SETTING_NAMES.find((each) => each === name);
   // An unknown name is passed through, and the node rejects it at startup.
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))];
