@@ -16,8 +16,8 @@ RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin
 ENV PEERSTER_DATA=/data \
     PEERSTER_NODE_TLS=/data/tls \
     PEERSTER_TLS=/data/tls \
-    PEERSTER_UIADDR=0.0.0.0 \
-    PEERSTER_GOSSIPADDR=0.0.0.0:5000 \
+    PEERSTER_UI_ADDR=0.0.0.0 \
+    PEERSTER_GOSSIP_ADDR=0.0.0.0:5000 \
     PEERSTER_METRICS=0.0.0.0:9100 \
     PEERSTER_OUTPUT=none \
     PEERSTER_LOG_FORMAT=json \

@@ -37,7 +37,7 @@ export interface Flag {
    */
   readonly placeholder?: string;
   readonly defaultValue?: string;
-  /** Name of the environment variable. By default, it is derived from the alias or the name. */
+  /** Name of the environment variable. By default, it is derived from the name. */
   readonly variable?: string;
   readonly description: string;
 }
@@ -99,20 +99,14 @@ export function parseFlags(
 }
 
 function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undefined>>): readonly string[] {
-  // Accept both PEERSTER_GOSSIPADDR, from the course's flag name, and PEERSTER_GOSSIP_ADDR, from the documented name.
-  for (const variable of [envVarForFlag(flag), envVarForFlag({ ...flag, alias: flag.name })]) {
-    const value = readEnvVar(env, variable);
-    if (value !== undefined) return [checkValue(flag, value, variable)];
-  }
-  return [];
+  const variable = envVarForFlag(flag);
+  const value = readEnvVar(env, variable);
+  return value === undefined ? [] : [checkValue(flag, value, variable)];
 }
 
-/**
- * Returns the name of the environment variable for a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. The alias
- * takes precedence over the name, because Kubernetes sets `PEERSTER_UI_PORT` for a service named peerster-ui.
- */
-export function envVarForFlag({ name, alias, variable }: Pick<Flag, 'name' | 'alias' | 'variable'>): string {
-  return variable ?? toEnvVarName(`peerster ${alias ?? name}`);
+/** Returns the name of the environment variable for a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. */
+export function envVarForFlag({ name, variable }: Flag): string {
+  return variable ?? toEnvVarName(`peerster ${name}`);
 }
 
 /** Returns the documented spelling of a flag name, which has two dashes unless the name is a single letter. */

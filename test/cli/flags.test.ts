@@ -78,7 +78,7 @@ describe('parseFlags', () => {
   });
 
   test('parseFlags falls back to environment variables for flags that are not on the command line', () => {
-    const env = { PEERSTER_UIPORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
+    const env = { PEERSTER_UI_PORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
     expect(parse([], env).get('ui-port')).toBe('8');
     expect(parse(['-UIPort=9'], env).get('ui-port')).toBe('9');
     expect(parse([], env).get('log-level')).toBe('debug');

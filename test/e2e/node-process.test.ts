@@ -29,8 +29,8 @@ describe('node process', () => {
   test('a node runs without source maps or a code cache and reads its flags from environment variables', async () => {
     const copy = copyProgram(newDirectory(), /\.(map|cache)$/);
     const env = {
-      PEERSTER_UIPORT: '0',
-      PEERSTER_GOSSIPADDR: '127.0.0.1:0',
+      PEERSTER_UI_PORT: '0',
+      PEERSTER_GOSSIP_ADDR: '127.0.0.1:0',
       PEERSTER_NAME: 'bob',
       PEERSTER_READY: 'true',
       PEERSTER_V: '1',

@@ -186,7 +186,7 @@ const SECRET_DIRECTORY = '/tls';
 function accessEnvironment({ kind }: PodAccess): Environment {
   if (kind === 'tls') return { PEERSTER_NODE_TLS: SECRET_DIRECTORY };
   const plain = { PEERSTER_NODE_TLS: '', PEERSTER_TLS: '' };
-  return kind === 'insecure' ? { ...plain, PEERSTER_INSECURE: 'true' } : { ...plain, PEERSTER_UIADDR: '127.0.0.1' };
+  return kind === 'insecure' ? { ...plain, PEERSTER_INSECURE: 'true' } : { ...plain, PEERSTER_UI_ADDR: '127.0.0.1' };
 }
 
 /**

@@ -252,10 +252,10 @@ test('renderKubernetes also deploys nodes that join later in the timeline', () =
 
 test("renderKubernetes binds the API to the pod's loopback address unless another access mode is chosen", () => {
   const text = 'nodes: 2\ntopology: line\n';
-  expect(variablesOf(setsOf(text)[0])).toMatchObject({ PEERSTER_UIADDR: '127.0.0.1', PEERSTER_NODE_TLS: '' });
+  expect(variablesOf(setsOf(text)[0])).toMatchObject({ PEERSTER_UI_ADDR: '127.0.0.1', PEERSTER_NODE_TLS: '' });
   const insecure = variablesOf(setsOf(text, { kind: 'insecure' })[0]);
   expect(insecure).toMatchObject({ PEERSTER_INSECURE: 'true', PEERSTER_NODE_TLS: '' });
-  expect(insecure).not.toHaveProperty('PEERSTER_UIADDR');
+  expect(insecure).not.toHaveProperty('PEERSTER_UI_ADDR');
 });
 
 test('renderKubernetes mounts the server certificates from a Secret and refers to the client certificates in the node list', () => {
