@@ -374,7 +374,7 @@ describe('the cluster flags of peerster node', () => {
     expect(parseNode('--json', { PEERSTER_OUTPUT: 'none' })).toMatchObject({ output: 'json', format: 'json' });
     expect(parseNode('', { PEERSTER_OUTPUT: 'none', PEERSTER_JSON: 'true' }).output).toBe('json');
     expect(parseNode('--output=text', { PEERSTER_JSON: 'true' }).output).toBe('text');
-    expect(() => parseNode('--output=json')).toThrow('use --json instead');
+    expect(() => parseNode('--output=json')).toThrow('must be one of text, none');
     expect(() => parseNode('--json --output=none')).toThrow('cannot be combined');
   });
 

@@ -207,7 +207,9 @@ function serveParser(io: Io): Parser {
       'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
       parseMetrics,
     )
-    .option('--output <format>', 'format of the startup message: text or none', parseOutputFormat, 'text')
+    .addOption(
+      new Option('--output <format>', 'format of the startup message').choices(['text', 'none']).default('text'),
+    )
     .addOption(
       new Option('--json', 'print the startup message and logs as JSON, one object per line').conflicts('output'),
     )
@@ -215,11 +217,6 @@ function serveParser(io: Io): Parser {
   return addProgramOptions(parser)
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
-}
-
-function parseOutputFormat(text: string): string {
-  if (text === 'text' || text === 'none') return text;
-  throw new InvalidArgumentError(text === 'json' ? 'use --json instead' : 'must be one of text, none');
 }
 
 function parseMetrics(text: string): MetricsAddress {

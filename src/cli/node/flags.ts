@@ -347,7 +347,6 @@ export type NodeOutputFormat = 'text' | 'json' | 'none';
 function parseOutputFormat(values: FlagValues): NodeOutputFormat | undefined {
   const isJson = values.isEnabled('json');
   if (isJson && !values.isOnCommandLine('output')) return 'json';
-  if (values.get('output') === 'json') throw new UsageError('invalid --output value "json": use --json instead');
   if (isJson && values.isOnCommandLine('json')) throw new UsageError('--json cannot be combined with --output');
   return values.get('output') === undefined ? undefined : parseChoice('output', ['text', 'none'] as const, values);
 }
