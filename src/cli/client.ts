@@ -5,111 +5,94 @@
 // library.
 
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { Option, Command as Parser } from 'commander';
 import * as api from '../gen/peerster/v1/node.js';
-import type { CredentialFlags } from './commander-command.js';
-import { commandWithGoFlags, type Flag, type FlagValues, parseInteger } from './go-flags.js';
-import type { Io } from './io.js';
+import {
+  addCredentialOptions,
+  type CredentialFlags,
+  commanderCommand,
+  integerParser,
+  optionalIntegerParser,
+  readCredentials,
+  withAlias,
+} from './commander-command.js';
+import { ExitError, type Io } from './io.js';
 
-async function run(values: FlagValues, io: Io): Promise<number> {
-  const port = parseInteger('--ui-port', values.get('ui-port') as string, 1, 65_535);
-  const request = parseClientRequest(values);
+interface ClientFlags extends CredentialFlags {
+  readonly uiPort: number;
+  readonly uiAddr: string;
+  readonly msg?: string;
+  readonly dest?: string;
+  readonly file?: string;
+  readonly index?: string;
+  readonly request?: string;
+  readonly keywords?: string;
+  readonly budget?: number | '';
+  readonly strict?: boolean;
+}
+
+async function run(flags: ClientFlags, io: Io): Promise<void> {
+  const request = parseClientRequest(flags);
   if (typeof request === 'string') {
     io.out(`${request}\n`);
     if (request === BAD_FLAG_COMBINATION_MESSAGE)
       io.err(
         'peerster client: specify an action, for example --msg=hello; use --help to list the valid flag combinations\n',
       );
-    return 1;
+    throw new ExitError(1);
   }
-  const host = values.get('ui-addr') as string;
-  const address = `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
+  const host = flags.uiAddr;
+  const address = `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${flags.uiPort}`;
   try {
-    const response = await call({ address, tls: values.get('tls'), tokenFile: values.get('token-file') }, request);
+    const response = await call({ address, tls: flags.tls, tokenFile: flags.tokenFile }, request);
     if (io.isInteractive && 'file' in response && response.file !== undefined)
       io.err(`peerster client: shared ${response.file.name} with metahash ${response.file.metahash}\n`);
-    return 0;
   } catch (error) {
-    return reportFailure(error as ServiceError, address, values, io);
+    reportFailure(error as ServiceError, address, flags, io);
   }
 }
 
-function reportFailure(error: ServiceError, address: string, values: FlagValues, io: Io): number {
+function reportFailure(error: ServiceError, address: string, flags: ClientFlags, io: Io): void {
   // Only a status that the node itself has returned carries details.
   const isFromNode = error.metadata?.get('grpc-status-details-bin').length > 0;
-  if (error.code === status.UNAVAILABLE && isFromNode) return warn(error.details, values, io);
+  if (error.code === status.UNAVAILABLE && isFromNode) return warn(error.details, flags, io);
   if (error.code === status.DEADLINE_EXCEEDED || error.code === status.UNAVAILABLE) {
-    return warn(`cannot reach a node at ${address}; the request was probably not delivered`, values, io);
+    return warn(`cannot reach a node at ${address}; the request was probably not delivered`, flags, io);
   }
-  if (error.code === status.NOT_FOUND) return warn(`${error.details}; the command had no effect`, values, io);
+  if (error.code === status.NOT_FOUND) return warn(`${error.details}; the command had no effect`, flags, io);
   io.err(`peerster client: ${error.details}\n`);
-  return 1;
+  throw new ExitError(1);
 }
 
 /**
- * Prints a warning and returns the exit status, which is 0 unless --strict is set. The course's UDP client cannot
+ * Prints a warning, which makes the command fail only if --strict is set. The course's UDP client cannot
  * detect these failures, so scripts written for that client expect success.
  */
-function warn(message: string, values: FlagValues, io: Io): number {
+function warn(message: string, flags: ClientFlags, io: Io): void {
   io.err(`peerster client: ${message}\n`);
-  return values.isEnabled('strict') ? 1 : 0;
+  if (flags.strict) throw new ExitError(1);
 }
 
-export const CLIENT_FLAGS: readonly Flag[] = [
-  { name: 'ui-port', alias: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: "the node's UIPort" },
-  {
-    name: 'ui-addr',
-    alias: 'UIAddr',
-    placeholder: 'ADDRESS',
-    defaultValue: '127.0.0.1',
-    description: "the node's host name or IP address",
-  },
-  {
-    name: 'tls',
-    placeholder: 'DIR',
-    description: 'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
-  },
-  { name: 'token-file', placeholder: 'FILE', description: 'authenticate with the bearer token in this file' },
-  { name: 'msg', placeholder: 'TEXT', description: 'message to publish, or to send privately with --dest' },
-  {
-    name: 'dest',
-    alias: 'Dest',
-    placeholder: 'NAME',
-    description: 'recipient of a private message, or the node to download from',
-  },
-  {
-    name: 'file',
-    placeholder: 'NAME',
-    description: 'name of the file to share from _SharedFiles, or of the file to create with --request',
-  },
-  {
-    name: 'index',
-    placeholder: 'NAME',
-    description: 'share this file from _SharedFiles; same as --file without --request',
-  },
-  { name: 'request', placeholder: 'HASH', description: 'download the file with this metahash (64 hex digits)' },
-  {
-    name: 'keywords',
-    placeholder: 'A,B',
-    description: 'search for files whose names contain any of these keywords; * is a wildcard',
-  },
-  {
-    name: 'budget',
-    placeholder: 'N',
-    description: 'maximum number of nodes to search (default: expand the search automatically)',
-  },
-  {
-    name: 'strict',
-    description: 'exit with status 1 if the command had no effect, instead of only printing a warning',
-  },
+const OPTIONS = [
+  withAlias('-UIPort', new Option('--ui-port <port>', "the node's UIPort"))
+    .argParser(integerParser(1, 65_535))
+    .default(10_000),
+  withAlias('-UIAddr', new Option('--ui-addr <address>', "the node's host name or IP address")).default('127.0.0.1'),
+  new Option('--msg <text>', 'message to publish, or to send privately with --dest'),
+  withAlias('-Dest', new Option('--dest <name>', 'recipient of a private message, or the node to download from')),
+  new Option('--file <name>', 'name of the file to share from _SharedFiles, or of the file to create with --request'),
+  new Option('--index <name>', 'share this file from _SharedFiles; same as --file without --request'),
+  new Option('--request <hash>', 'download the file with this metahash (64 hex digits)'),
+  new Option('--keywords <a,b>', 'search for files whose names contain any of these keywords; * is a wildcard'),
+  new Option(
+    '--budget <number>',
+    'maximum number of nodes to search (default: expand the search automatically)',
+  ).argParser(optionalIntegerParser(Number.MAX_SAFE_INTEGER)),
+  new Option('--strict', 'exit with status 1 if the command had no effect, instead of only printing a warning'),
 ];
 
-const CLIENT_USAGE = `Usage: peerster client [FLAGS]
-
-Sends one message or command to a node and exits. This command is compatible
-with the client from the EPFL course (CS-438).
-`;
-
-const CLIENT_NOTES = `Valid flag combinations:
+const NOTES = `
+Valid flag combinations:
   --msg                       publish a rumor to all nodes
   --msg --dest                send a private message
   --file or --index           share a file
@@ -130,16 +113,17 @@ Examples:
 
 The client waits up to 3 s for the node. If the node does not respond, the
 client prints a warning to standard error and exits with status 0, as a UDP
-client would. With --strict, it exits with status 1.
-`;
+client would. With --strict, it exits with status 1.`;
 
 /** The `peerster client` command, which sends one request to a node and exits. */
-export const clientCommand = commandWithGoFlags({
-  usage: CLIENT_USAGE,
-  flagGroups: { Flags: CLIENT_FLAGS },
-  notes: CLIENT_NOTES,
-  showsVariables: false,
-  run,
+export const clientCommand = commanderCommand((io) => {
+  const parser = new Parser('peerster client').description(
+    'Sends one message or command to a node and exits. This command is compatible with the client from the EPFL course (CS-438), and every option also works with one dash.',
+  );
+  for (const option of OPTIONS) parser.addOption(option);
+  return addCredentialOptions(parser)
+    .addHelpText('after', NOTES)
+    .action((flags: ClientFlags) => run(flags, io));
 });
 
 /** The address of the node to call, and the credentials to present. */
@@ -203,7 +187,6 @@ async function connect({ address, ...credentials }: NodeTarget): Promise<readonl
   if (credentials.tls === undefined && credentials.tokenFile === undefined)
     return [new Client(address, ChannelCredentials.createInsecure(), CHANNEL_OPTIONS), metadata];
   const { toGrpcCredentials } = await import('../../clients/typescript/src/credentials.js');
-  const { readCredentials } = await import('./commander-command.js');
   const { channel, options, metadata: added } = toGrpcCredentials(await readCredentials(credentials));
   for (const [name, value] of Object.entries(added)) metadata.set(name, value);
   return [new Client(address, channel, { ...CHANNEL_OPTIONS, ...options }), metadata];
@@ -226,12 +209,11 @@ const FLAG_ORDER = ['msg', 'dest', 'file', 'index', 'request', 'keywords', 'budg
  * Translates the flags into a gRPC request. As in the course's Go client, an empty flag is treated as unset.
  *
  * @returns The request, or the error line to print.
- * @throws UsageError if --budget is invalid.
  */
 export function parseClientRequest(
-  values: FlagValues,
+  flags: ClientFlags,
 ): ClientRequest | typeof BAD_FLAG_COMBINATION_MESSAGE | typeof BAD_HASH_MESSAGE {
-  const valueOf = (name: (typeof FLAG_ORDER)[number]) => values.get(name) ?? '';
+  const valueOf = (name: (typeof FLAG_ORDER)[number]) => String(flags[name] ?? '');
   switch (FLAG_ORDER.filter((name) => valueOf(name) !== '').join(' ')) {
     case 'msg':
     case 'msg dest':
@@ -246,13 +228,11 @@ export function parseClientRequest(
     case 'dest file request':
       return buildDownloadRequest(valueOf('request'), valueOf('file'), valueOf('dest'));
     case 'keywords':
-    case 'keywords budget': {
-      const budget = parseInteger('--budget', valueOf('budget') || '0', 0, Number.MAX_SAFE_INTEGER);
+    case 'keywords budget':
       return {
         method: 'searchFiles',
-        request: { keywords: valueOf('keywords').split(',').filter(Boolean), budget: BigInt(budget) },
+        request: { keywords: valueOf('keywords').split(',').filter(Boolean), budget: BigInt(flags.budget || 0) },
       };
-    }
     default:
       return BAD_FLAG_COMBINATION_MESSAGE;
   }

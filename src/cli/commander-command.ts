@@ -2,12 +2,13 @@
 // share.
 //
 // The adapter writes all output through `Io`, formats errors as one line, and reads options from environment variables.
-// Commands that must accept the command lines of the EPFL course's Go programs use go-flags.ts instead.
+// It also rewrites the syntax of Go's flag package, which the EPFL course (CS-438) uses, to the syntax of commander.
 
 import { CommanderError, InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import type { Credentials } from '../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
+import { suggestSpelling } from '../core/protocol/spelling.js';
 import { escapeUnprintable } from '../node/logging/line-formatter.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import type { DelayRange } from '../testbed/scenario/faults/fault.js';
@@ -15,7 +16,6 @@ import type { ProgramInterface } from '../testbed/scenario/programs/external-pro
 import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
 import { duration, fraction, linkDelayRange } from '../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity } from '../text/units.js';
-import { parseBoolean, readEnvVar, toEnvVarName } from './go-flags.js';
 import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from './io.js';
 
 /**
@@ -24,10 +24,21 @@ import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from
  */
 export class ConnectionOption extends Option {}
 
+/** The commands that typically run as deployed services. Their help lists the environment variable of every option. */
+const DEPLOYED_COMMANDS = new Set(['peerster node', 'peerster network serve']);
+
 /**
- * The command that is typically run as a deployed service. Its help lists the environment variable for every option.
+ * The commands that replace the course's Go programs. They accept empty values such as `-peers=`, as those programs do.
+ * They also share their environment variables, so PEERSTER_UI_PORT configures both a node and its client.
  */
-const DEPLOYED_COMMAND = 'peerster network serve';
+const COURSE_COMMANDS = new Set(['peerster node', 'peerster client']);
+
+/** Adds the course's spelling of an option, such as `-UIPort`, as a second name. */
+export function withAlias(alias: string, option: Option): Option {
+  option.short = alias; // The constructor of Option rejects a name with one dash and several letters.
+  option.description += ` (alias: ${alias})`;
+  return option;
+}
 
 /**
  * Creates a command from a commander parser and its subcommands. Actions report failure by throwing.
@@ -39,12 +50,7 @@ const DEPLOYED_COMMAND = 'peerster network serve';
  */
 export function commanderCommand(build: (io: Io) => Parser): Command {
   const run = async (argv: readonly string[], io: Io): Promise<number> => {
-    const parser = build(io);
-    for (const command of listCommandTree(parser)) configure(command, io);
-    parser.hook('preAction', (_, command) => {
-      checkCommandLineValues(command);
-      readEnvironment(command, io);
-    });
+    const parser = adaptParser(build(io), io);
     try {
       await parser.parseAsync([...argv], { from: 'user' });
       return 0;
@@ -54,6 +60,15 @@ export function commanderCommand(build: (io: Io) => Parser): Command {
     }
   };
   return Object.assign(run, { parser: build });
+}
+
+/** Applies the shared syntax, help layout and environment variables to a parser and its subcommands. */
+export function adaptParser(parser: Parser, io: Io): Parser {
+  for (const command of listCommandTree(parser)) configure(command, io);
+  return parser.hook('preAction', (_, command) => {
+    checkCommandLineValues(command);
+    readEnvironment(command, io);
+  });
 }
 
 function listCommandTree(parser: Parser): Parser[] {
@@ -70,6 +85,9 @@ function configure(parser: Parser, io: Io): void {
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
   if (parser.commands.length === 0) allowDashArguments(parser);
   allowOneOrTwoDashes(parser);
+  // Check paths during parsing. Otherwise, `--data --name x` would be reported as an unexpected argument "x".
+  for (const option of parser.options.filter(({ flags }) => /<(file|dir)>/.test(flags)))
+    parser.on(`option:${option.name()}`, (path: string) => checkPathValue(documentedName(option), path));
   const showsVariables = (title: string): boolean =>
     parser.options.some(
       (option) => (option.helpGroupHeading ?? 'Options:') === title && isVariableInHelp(option, parser),
@@ -81,7 +99,7 @@ function configure(parser: Parser, io: Io): void {
 
 /**
  * Makes the parser accept every option with one or two dashes, and boolean options with `=true` or `=false`, as
- * `peerster node` does.
+ * Go's flag package does.
  */
 function allowOneOrTwoDashes(parser: Parser): void {
   const parseOptions = parser.parseOptions.bind(parser);
@@ -89,7 +107,7 @@ function allowOneOrTwoDashes(parser: Parser): void {
 }
 
 /**
- * Rewrites the parser's options to their two-dash names. Option values and the words after `--` are left unchanged.
+ * Rewrites the parser's options to their documented names. Option values and the words after `--` are left unchanged.
  * Each subcommand rewrites its own options, including the help option.
  */
 function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
@@ -101,7 +119,7 @@ function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
     const [name = '', value] = word.split(/=(.*)/s);
     const option = findOption(parser, name);
     if (option !== undefined) {
-      words[i] = `${option.long}${word.slice(name.length)}`;
+      words[i] = `${documentedName(option)}${word.slice(name.length)}`;
       if (!option.required && !option.optional) booleans.set(i, option);
       else if (option.required && value === undefined) i++;
     } else if (!isInSubcommand && /^--?h(elp)?$/.test(word)) words[i] = '--help';
@@ -124,18 +142,30 @@ function resolveBooleanValues(parser: Parser, words: string[], booleans: Readonl
   for (const [i, option] of booleans) {
     const text = words[i]?.split(/=(.*)/s)[1] ?? 'true';
     const value = parseBoolean(text);
-    if (value === undefined) throw new UsageError(`invalid ${option.long} value "${text}": must be true or false`);
+    if (value === undefined)
+      throw new UsageError(`invalid ${documentedName(option)} value "${text}": must be true or false`);
     isOn.set(option, value);
   }
   return words.flatMap((word, i) => {
     const option = booleans.get(i);
     if (option === undefined) return word;
-    if (isOn.get(option)) return option.long as string;
+    if (isOn.get(option)) return documentedName(option);
     // Keep the default, but mark it as set on the command line so that it overrides the environment variable.
     const name = option.attributeName();
     parser.setOptionValueWithSource(name, parser.getOptionValue(name), 'cli');
     return [];
   });
+}
+
+/** Parses a boolean as Go's strconv.ParseBool does. Returns undefined if the text is not a boolean. */
+function parseBoolean(text: string): boolean | undefined {
+  if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true;
+  return /^(0|f|F|false|FALSE|False)$/.test(text) ? false : undefined;
+}
+
+/** Returns the long name of an option with its dashes, or the short name if the option has no long name. */
+function documentedName({ long, short }: Option): string {
+  return long ?? (short as string);
 }
 
 /** Returns the option that a word such as `--json` or `-json` names, by its long or short name. */
@@ -172,8 +202,21 @@ function allowDashArguments(parser: Parser): void {
  * option or `PEERSTER_NETWORK_UP_NODES` for a command-specific option.
  */
 function optionVariable(option: Option, command: Parser): string {
-  const name = (option.long as string).replace(/^--(no-)?/, '');
-  return toEnvVarName(`${option instanceof ConnectionOption ? 'peerster' : fullName(command)} ${name}`);
+  const name = option.name().replace(/^no-/, '');
+  // PEERSTER_TLS and PEERSTER_TOKEN_FILE hold a client's credentials, so a node must not read them.
+  const isCredential = name === 'tls' || name === 'token-file';
+  const isShared = option instanceof ConnectionOption || (COURSE_COMMANDS.has(fullName(command)) && !isCredential);
+  return `${isShared ? 'peerster' : fullName(command)} ${name}`.toUpperCase().replaceAll(/[ -]/g, '_');
+}
+
+/**
+ * Returns the value of an environment variable, or undefined if it is unset, empty or a Kubernetes service link. For a
+ * service named peerster-ui, Kubernetes sets PEERSTER_UI_PORT to a value such as tcp://10.0.0.7:10000 in every
+ * container of the namespace.
+ */
+export function readEnvVar(env: Io['env'], name: string): string | undefined {
+  const text = env[name] ?? '';
+  return text === '' || (name.endsWith('PORT') && /^(tcp|udp|sctp):\/\//.test(text)) ? undefined : text;
 }
 
 /**
@@ -181,21 +224,23 @@ function optionVariable(option: Option, command: Parser): string {
  * connection options and for options that are typically set in deployments.
  */
 function isVariableInHelp(option: Option, command: Parser): boolean {
-  return hasVariable(option, command) && (option instanceof ConnectionOption || fullName(command) === DEPLOYED_COMMAND);
+  return (
+    hasVariable(option, command) && (option instanceof ConnectionOption || DEPLOYED_COMMANDS.has(fullName(command)))
+  );
 }
 
 /**
  * Checks the option values and path arguments on the command line for signs of an unset shell variable.
  *
- * @throws UsageError if a value is empty, or if the value of a path option looks like another option.
+ * @throws UsageError if a value is empty.
  */
 function checkCommandLineValues(command: Parser): void {
+  if (COURSE_COMMANDS.has(fullName(command))) return;
   for (const option of command.options) {
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== 'cli') continue;
-    const check = /<(file|dir)>/.test(option.flags) ? checkPathValue : checkNotEmpty;
     for (const value of [command.getOptionValue(name)].flat())
-      if (typeof value === 'string') check(option.long as string, value);
+      if (typeof value === 'string') checkNotEmpty(documentedName(option), value);
   }
   for (const [i, argument] of command.registeredArguments.entries())
     if (/^(file|dir)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
@@ -263,15 +308,31 @@ function formatError(parser: Parser, text: string): string {
     .replace(/^option '(?:-\w, )?(--[\w-]+)[^']*' argument '(.*?)' is invalid\. /s, 'invalid $1 value "$2": ')
     .replace(/^command-argument value '(.*?)' is invalid for argument '([^']*)'\. /s, 'invalid <$2> value "$1": ')
     .replace(/: Allowed choices are (.*)\.$/, ': must be one of $1')
-    .replace(/^unknown option '.*'$/, (error) => `${error}${formatDashHint(parser)}`)
+    .replace(/^option '(?:-\w, )?(\S+) (.*)' argument missing$/, '$1 requires a value: use $1 $2')
+    .replace(/^unknown option '([^=]*).*'(\n.*)?$/, (_, name: string, hint?: string) =>
+      formatUnknownOption(parser, name, hint),
+    )
     .replace(/^too many arguments.* Expected 0 arguments .*/, () => formatUnexpectedArgument(parser));
   return `${fullName(parser)}: ${escapeUnprintable(line.replaceAll('\n', ' '))}\n`;
 }
 
-/** Returns the hint for an unknown option that may be part of a message text or of another program's command line. */
-function formatDashHint({ registeredArguments }: Parser): string {
-  const name = registeredArguments[0]?.name() ?? '';
-  return /^(text|command)$/.test(name) ? `; if it belongs to the ${name}, put -- before the ${name}` : '';
+/**
+ * Formats the error for an unknown option, which may be a misspelling, or part of a message text or of another program's
+ * command line.
+ *
+ * @param fallback Commander's suggestion, which is case-sensitive and ignores aliases and names with one dash.
+ */
+function formatUnknownOption(parser: Parser, name: string, fallback: string | undefined): string {
+  const spellings = parser.options
+    .flatMap(({ hidden, long, short }) => (hidden ? [] : [long, short]))
+    .flatMap((spelling) => spelling?.replace(/^--?/, '') ?? []);
+  const closest = findOption(parser, `-${suggestSpelling(name.replace(/^--?/, ''), spellings) ?? ''}`);
+  const suggestion = closest === undefined ? fallback : ` (Did you mean ${documentedName(closest)}?)`;
+  const error = `unknown option '${name}'${suggestion ?? ''}`;
+  const argument = parser.registeredArguments[0]?.name() ?? '';
+  if (fallback === undefined && /^(text|command)$/.test(argument))
+    return `${error}; if it belongs to the ${argument}, put -- before the ${argument}`;
+  return suggestion === undefined ? `${error}; use --help for a list of options` : error;
 }
 
 /** Formats the error for a command that takes no arguments, suggesting `--address` if the argument is an address. */
@@ -328,6 +389,11 @@ export function integerParser(min: number, max: number): (text: string) => numbe
     if (/^\d+$/.test(text) && value >= min && value <= max) return value;
     throw new InvalidArgumentError(`must be an integer between ${min} and ${max}`);
   };
+}
+
+/** Returns a value parser that accepts an integer between 0 and `max`, or an empty value, which it returns unchanged. */
+export function optionalIntegerParser(max: number): (text: string) => number | '' {
+  return (text) => (text === '' ? '' : integerParser(0, max)(text));
 }
 
 /** Parses a fraction between 0 and 1, written as a decimal or a percentage. */

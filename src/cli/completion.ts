@@ -5,8 +5,7 @@
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
-import { commanderCommand, findOption, parseUiAddress, readCredentials } from './commander-command.js';
-import { readEnvVar } from './go-flags.js';
+import { commanderCommand, findOption, parseUiAddress, readCredentials, readEnvVar } from './commander-command.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
 
@@ -116,7 +115,7 @@ async function findCandidates(line: string, load: LoadCommand, io: Io): Promise<
   if (prefix === undefined) return filterByPrefix(name, all);
   const command = await load(name);
   if (command === undefined) return [];
-  const context = parseCursorContext(await command.parser(io), rest.slice(0, -1));
+  const context = parseCursorContext(command.parser(io), rest.slice(0, -1));
   return filterByPrefix(prefix, await listCandidates(context, prefix, io));
 }
 
@@ -155,8 +154,6 @@ const VALUE_LOADERS: Readonly<Record<string, () => Promise<readonly string[]>>> 
   topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).TOPOLOGY_GENERATORS),
   strategy: async () => Object.keys((await import('../core/dissemination/built-in-strategies.js')).BUILT_IN_STRATEGIES),
   strategies: async () => ['tree,mongering'],
-  level: async () => (await import('../node/logging/log-options.js')).LOG_LEVELS,
-  format: async () => (await import('../node/logging/log-options.js')).LOG_FORMATS,
   method: async () => (await import('./call.js')).listMethods().map(({ name }) => name),
 };
 

@@ -17,7 +17,7 @@ import { parseAddress } from '../node/udp/addresses/address.js';
 import { whenAborted } from '../node/when-aborted.js';
 import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
 import { VERSION } from '../version.js';
-import { commanderCommand, integerParser, parseFraction } from './commander-command.js';
+import { commanderCommand, integerParser, parseFraction, withAlias } from './commander-command.js';
 import { type LogFormatter, runAsDaemon } from './daemon.js';
 import type { Io } from './io.js';
 import { findWebUiFile } from './web-files.js';
@@ -38,9 +38,7 @@ class CourseOption extends Option {
   constructor(flags: string, description: string) {
     super(flags, description);
     const alias = `--${this.attributeName()}`;
-    if (alias === this.long) return;
-    this.short = alias;
-    this.description = `${description} (alias: ${alias})`;
+    if (alias !== this.long) withAlias(alias, this);
   }
 
   override attributeName(): string {

@@ -1,5 +1,6 @@
 // The list of commands, the top-level help and the version output. The launcher calls `tryPrintHelpOrVersion` to print
-// help and version without loading the program bundle.
+// help and version without loading the program bundle. The text follows commander's layout but does not use commander,
+// because loading the bundle would double the time that `peerster --help` takes.
 
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
@@ -69,9 +70,9 @@ function formatCommandGroups(): string {
   return sections.join('\n\n');
 }
 
-const HELP = `Peerster: a gossip node over UDP with a gRPC API.
+const HELP = `Usage: peerster <command> [options]
 
-Usage: peerster COMMAND [ARGUMENTS]
+Runs and controls nodes that gossip over UDP and serve a gRPC API.
 
 ${formatCommandGroups()}
 

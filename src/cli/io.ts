@@ -60,7 +60,7 @@ export interface Io {
 export interface Command {
   (argv: readonly string[], io: Io): Promise<number>;
   /** Creates a parser that describes the command's options and arguments, for shell completion. */
-  readonly parser: (io: Io) => Parser | Promise<Parser>;
+  readonly parser: (io: Io) => Parser;
 }
 
 interface SystemIo extends Io {

@@ -1,4 +1,4 @@
-// Tests the Go-style flag parser and the flags of `peerster node` and `peerster client`.
+// Tests the Go-style flag syntax and the flags of `peerster node` and `peerster client`.
 
 import { resolve } from 'node:path';
 import { assert, property, string } from 'fast-check';
@@ -6,56 +6,40 @@ import { describe, expect, test } from 'vitest';
 import {
   BAD_FLAG_COMBINATION_MESSAGE,
   BAD_HASH_MESSAGE,
-  CLIENT_FLAGS,
+  clientCommand,
   parseClientRequest,
 } from '../../src/cli/client.js';
-import {
-  envVarForFlag,
-  type Flag,
-  formatFlags,
-  HelpRequestedError,
-  parseFlags,
-  parseInteger,
-} from '../../src/cli/go-flags.js';
+import { integerParser } from '../../src/cli/commander-command.js';
 import { UsageError } from '../../src/cli/io.js';
-import { NODE_FLAGS, parseNodeArguments } from '../../src/cli/node/flags.js';
-import { run } from './fake-io.js';
+import { createNodeParser } from '../../src/cli/node/flags.js';
+import { FakeIo, run } from './fake-io.js';
+import { parseFlags, parseNodeFlags } from './support/parse-flags.js';
 
-const FLAGS: readonly Flag[] = [
-  { name: 'ui-port', alias: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: 'a port' },
-  { name: 'dest', alias: 'Dest', placeholder: 'NAME', description: 'a name' },
-  { name: 'simple', description: 'a mode' },
-  { name: 'log-level', placeholder: 'LEVEL', description: 'a level' },
-  { name: 'set', placeholder: 'A=1', description: 'constants' },
-];
-
-const parse = (argv: readonly string[], env: Record<string, string> = {}) => parseFlags(FLAGS, argv, env);
+const createClientParser = () => clientCommand.parser(new FakeIo());
+const parse = (argv: readonly string[], env: Record<string, string> = {}) =>
+  parseFlags(createNodeParser(), argv, env).opts();
+const parseClient = (argv: readonly string[]) => parseFlags(createClientParser(), argv).opts();
 
 describe('parseFlags', () => {
   test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7'], ['--ui-port=7'], ['-ui-port', '7']])(
     'parseFlags reads the flag value from %s %s',
     (...argv) => {
-      expect(parse(argv.filter((argument) => argument !== undefined)).get('ui-port')).toBe('7');
+      expect(parse(argv.filter((argument) => argument !== undefined)).uiPort).toBe(7);
     },
   );
 
   test('parseFlags preserves arbitrary values in both the -name=value and -name value forms', () => {
     assert(
       property(string(), (value) => {
-        expect(parse([`-dest=${value}`]).get('dest')).toBe(value);
-        expect(parse(['-dest', value]).get('dest')).toBe(value);
+        expect(parseClient([`-dest=${value}`]).dest).toBe(value);
+        expect(parseClient(['-dest', value]).dest).toBe(value);
       }),
     );
   });
 
   test('parseFlags returns the default for an unset flag, or no value if the flag has no default', () => {
     const values = parse([]);
-    expect([values.get('ui-port'), values.get('dest'), values.isEnabled('simple'), values.getAll('set')]).toEqual([
-      '10000',
-      undefined,
-      false,
-      [],
-    ]);
+    expect([values.uiPort, values.name, values.simple, values.set]).toEqual([10_000, undefined, undefined, undefined]);
   });
 
   test.each([
@@ -64,42 +48,44 @@ describe('parseFlags', () => {
     [['-simple=1'], true],
     [['-simple=false'], false],
     [['-simple=F'], false],
-    [['-simple', '-dest=x'], true],
+    [['-simple', '-name=x'], true],
   ])('parseFlags reads the boolean flag in %j as %j', (argv, on) => {
-    expect(parse(argv).isEnabled('simple')).toBe(on);
+    expect(parse(argv).simple ?? false).toBe(on);
   });
 
   test('parseFlags treats a flag and its alias as one flag and uses the last value given', () => {
-    expect(parse(['-Dest=a', '-dest=b']).get('dest')).toBe('b');
+    expect(parseClient(['-Dest=a', '-dest=b']).dest).toBe('b');
   });
 
   test('parseFlags collects all values of a repeated flag', () => {
-    expect(parse(['-set=a=1', '-set', 'b=2']).getAll('set')).toEqual(['a=1', 'b=2']);
+    expect(parse(['-set=a=1', '-set', 'b=2']).set).toEqual(['a=1', 'b=2']);
   });
 
   test('parseFlags falls back to environment variables for flags that are not on the command line', () => {
     const env = { PEERSTER_UI_PORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
-    expect(parse([], env).get('ui-port')).toBe('8');
-    expect(parse(['-UIPort=9'], env).get('ui-port')).toBe('9');
-    expect(parse([], env).get('log-level')).toBe('debug');
-    expect(parse([], env).isEnabled('simple')).toBe(true);
-    expect(parse(['-simple=false'], env).isEnabled('simple')).toBe(false);
-    expect(parse(['-set=b=2'], env).getAll('set')).toEqual(['b=2']);
+    expect(parse([], env).uiPort).toBe(8);
+    expect(parse(['-UIPort=9'], env).uiPort).toBe(9);
+    expect(parse([], env).logLevel).toBe('debug');
+    expect(parse([], env).simple ?? false).toBe(true);
+    expect(parse(['-simple=false'], env).simple ?? false).toBe(false);
+    expect(parse(['-set=b=2'], env).set).toEqual(['b=2']);
   });
 
   test('parseFlags reads a variable that is spelled after the name, unless it is a Kubernetes service link', () => {
-    expect(parse([], { PEERSTER_UI_PORT: '8' }).get('ui-port')).toBe('8');
-    expect(parse([], { PEERSTER_UI_PORT: 'tcp://10.0.0.7:8' }).get('ui-port')).toBe('10000');
+    expect(parse([], { PEERSTER_UI_PORT: '8' }).uiPort).toBe(8);
+    expect(parse([], { PEERSTER_UI_PORT: 'tcp://10.0.0.7:8' }).uiPort).toBe(10_000);
   });
 
   test.each([
-    [['-nonsense=1'], /unknown flag -nonsense/],
-    [['-uiport=1'], /did you mean --ui-port\?/],
-    [['-simple', 'true'], /unexpected argument "true"/],
-    [['-UIPort'], /--ui-port requires a value: use --ui-port=PORT/],
+    [['-nonsense=1'], /unknown option '-nonsense'; use --help/],
+    [['-uiport=1'], /Did you mean --ui-port\?/],
+    [['--GUIport=12345'], /Did you mean --gui-port\?/],
+    [['-data', '-name', 'x'], /invalid --data value "-name": looks like an option/],
+    [['-simple', 'true'], /unexpected "true"/],
+    [['-UIPort'], /--ui-port requires a value: use --ui-port <port>/],
     [['-simple=maybe'], /invalid --simple value "maybe": must be true or false/],
-    [['-'], /unexpected argument/],
-    [['---x=1'], /unexpected argument/],
+    [['-'], /unexpected "-"/],
+    [['---x=1'], /unknown option '---x'/],
   ])('parseFlags rejects the arguments %j with a usage error', (argv, message) => {
     expect(() => parse(argv)).toThrow(UsageError);
     expect(() => parse(argv)).toThrow(message);
@@ -108,25 +94,39 @@ describe('parseFlags', () => {
   test.each([['-h'], ['-help'], ['--help']])(
     'parseFlags treats %s as a request for help unless it is the value of another flag',
     (argument) => {
-      expect(() => parse([argument])).toThrow(HelpRequestedError);
-      expect(parse(['-dest', argument]).get('dest')).toBe(argument);
+      expect(() => parse([argument])).toThrow(expect.objectContaining({ code: 'commander.helpDisplayed' }));
+      expect(parseClient(['-dest', argument]).dest).toBe(argument);
     },
   );
 
-  test('formatFlags lists every flag with its environment variable and default value', () => {
-    const help = formatFlags(FLAGS, true);
-    for (const flag of FLAGS) expect(help).toContain(`[${envVarForFlag(flag)}]`);
-    expect(help).toContain('--dest=NAME, -Dest=NAME');
-    expect(help).toContain('a port (default: 10000)');
+  test('the help lists a flag with its alias, default value and environment variable', async () => {
+    expect((await run('node', '-help')).io.stdout.replaceAll(/\s+/g, ' ')).toMatch(
+      /--ui-port <port> [^<]*\(alias: -UIPort\) \(default: 10000\) \[PEERSTER_UI_PORT]/,
+    );
   });
 
-  test.each(['', '-1', '1.5', '0x10', '65536', 'ten', '1e3'])('parseInteger rejects "%s" as a port number', (text) => {
-    expect(() => parseInteger('-UIPort', text, 1, 65_535)).toThrow(/must be an integer between 1 and 65535/);
+  test("a node reads neither the client's credential variables nor variables named after an alias", () => {
+    expect(parse([], { PEERSTER_TLS: 'a', PEERSTER_TOKEN_FILE: 'b', PEERSTER_UIPORT: '8' })).toEqual(parse([]));
+  });
+
+  test.each(['peers', 'join', 'cluster', 'set', 'public-url', 'GUIPort', 'seed', 'metrics'])(
+    'a node treats an empty -%s as unset',
+    (flag) => {
+      expect(parseNodeFlags([`-${flag}=`])).toEqual(parseNodeFlags([]));
+      expect(parseNodeFlags([`-${flag}`, ''])).toEqual(parseNodeFlags([]));
+    },
+  );
+
+  test.each(['-v', '--v', '-v=true'])('a node accepts the one-letter flag as %s', (flag) => {
+    expect(parseNodeFlags([flag]).verbose).toBe(true);
+  });
+
+  test.each(['', '-1', '1.5', '0x10', '65536', 'ten', '1e3'])('integerParser rejects "%s" as a port number', (text) => {
+    expect(() => integerParser(1, 65_535)(text)).toThrow(/must be an integer between 1 and 65535/);
   });
 });
 
-const readWithEnv = (env: Record<string, string>, ...argv: string[]) =>
-  parseNodeArguments(parseFlags(NODE_FLAGS, argv, env));
+const readWithEnv = (env: Record<string, string>, ...argv: string[]) => parseNodeFlags(argv, env);
 const read = (...argv: string[]) => readWithEnv({}, ...argv);
 
 describe('peerster node flags', () => {
@@ -160,7 +160,8 @@ describe('peerster node flags', () => {
     const documented = '--ui-port=1 --ui-addr=::1 --gui-port=2 --gossip-addr=127.0.0.1:3 --anti-entropy=4';
     const course = '-UIPort=1 -UIAddr=::1 -GUIPort=2 -gossipAddr=127.0.0.1:3 -antiEntropy=4';
     expect(read(...documented.split(' '))).toEqual(read(...course.split(' ')));
-    expect([...NODE_FLAGS, ...CLIENT_FLAGS].filter(({ name }) => !/^[a-z-]+$/.test(name))).toEqual([]);
+    const options = [...createNodeParser().options, ...createClientParser().options];
+    expect(options.filter((option) => !/^[a-z-]+$/.test(option.name()))).toEqual([]);
   });
 
   test('the -set flag overrides protocol settings, and the last value wins', () => {
@@ -282,13 +283,14 @@ describe('peerster node flags', () => {
 });
 
 const HASH = 'ab'.repeat(32);
-const parseRequest = (...argv: string[]) => parseClientRequest(parseFlags(CLIENT_FLAGS, argv, {}));
+const parseRequest = (...argv: string[]) => parseClientRequest(parseFlags(createClientParser(), argv).opts());
 
 describe('parseClientRequest', () => {
   test.each([
     [['-msg=hi'], 'sendMessage', { text: 'hi', destination: '' }],
     [['-msg=hi', '-dest=bob'], 'sendMessage', { text: 'hi', destination: 'bob' }],
     [['-msg=hi', '-Dest', 'bob'], 'sendMessage', { text: 'hi', destination: 'bob' }],
+    [['-msg=hi', '-dest=', '-file', '', '-budget='], 'sendMessage', { text: 'hi', destination: '' }],
     [['-file=a.txt'], 'shareFile', { content: { $case: 'path', value: 'a.txt' } }],
     [['-index=a.txt'], 'shareFile', { content: { $case: 'path', value: 'a.txt' } }],
     [['-file=a', `-request=${HASH}`], 'downloadFile', { name: 'a', metahash: HASH, sources: [] }],
@@ -356,7 +358,7 @@ describe('peerster client', () => {
 
 describe('the cluster flags of peerster node', () => {
   const parseNode = (flags: string, env: Record<string, string> = {}) =>
-    parseNodeArguments(parseFlags(NODE_FLAGS, flags.split(' ').filter(Boolean), env));
+    parseNodeFlags(flags.split(' ').filter(Boolean), env);
 
   test.for([
     ['', undefined, false, 'mongering'],

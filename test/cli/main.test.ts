@@ -4,11 +4,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { listMethods } from '../../src/cli/call.js';
-import { CLIENT_FLAGS } from '../../src/cli/client.js';
-import { envVarForFlag, type Flag } from '../../src/cli/go-flags.js';
+import { clientCommand } from '../../src/cli/client.js';
 import { COMMANDS } from '../../src/cli/help.js';
 import { main } from '../../src/cli/main.js';
-import { NODE_FLAGS } from '../../src/cli/node/flags.js';
+import { nodeCommand } from '../../src/cli/node/command.js';
 import { ROOT } from '../architecture/sources.js';
 import { FakeIo, run } from './fake-io.js';
 import './preload-commands.js';
@@ -23,7 +22,7 @@ describe('peerster', () => {
 
   test.each([
     [['help'], /^Message commands:\n {2}send .*\n {2}messages .*\n {2}watch .*\n\n/m],
-    [['help', 'node'], /^Storage flags:\n {2}--data=DIR /m],
+    [['help', 'node'], /^Storage options \[and environment variables]:\n {2}--data <dir> /m],
   ])('the output of %j groups its entries under headings', async (argv, group) => {
     expect((await run(...argv)).io.stdout).toMatch(group);
   });
@@ -36,7 +35,7 @@ describe('peerster', () => {
   test('peerster prints its help to standard error and exits with status 2 if no command is given', async () => {
     const { status, io } = await run();
     expect([status, io.stdout]).toEqual([2, '']);
-    expect(io.stderr).toContain('Usage: peerster COMMAND');
+    expect(io.stderr).toContain('Usage: peerster <command>');
   });
 
   test.each([
@@ -75,17 +74,22 @@ describe('peerster', () => {
     expect(by.io.stdout).toContain('peerster ' + name);
   });
 
-  test.each<[string, readonly Flag[], boolean]>([
-    ['node', NODE_FLAGS, true],
-    ['client', CLIENT_FLAGS, false],
+  test.each([
+    ['node', nodeCommand, true],
+    ['client', clientCommand, false],
   ])(
     '"help %s" lists every flag, and shows environment variables only if the command runs as a service',
-    async (name, flags, showsVariables) => {
+    async (name, command, showsVariables) => {
       const { io } = await run('help', name);
-      for (const flag of flags)
-        expect(io.stdout).toMatch(
-          new RegExp(`^  --?${flag.name}.*${showsVariables ? `\\[${envVarForFlag(flag)}\\]` : '(?<!])'}$`, 'm'),
-        );
+      const entries = io.stdout.split(/\n {2}(?=-)/);
+      for (const option of command.parser(io).options) {
+        const entry = entries.find((each) => each.startsWith(`${option.flags} `));
+        const suffix = option.name().toUpperCase().replaceAll('-', '_');
+        // Every command shows the variables for credentials.
+        const isCredential = suffix === 'TLS' || suffix === 'TOKEN_FILE';
+        const variable = `[PEERSTER_${isCredential && name === 'node' ? 'NODE_' : ''}${suffix}]`;
+        expect(entry?.includes(variable), option.flags).toBe(showsVariables || isCredential);
+      }
     },
   );
 

@@ -5,8 +5,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseDelayRange, parseDurationMs, parseTimeLimit } from '../../src/cli/commander-command.js';
-import { parseFlags } from '../../src/cli/go-flags.js';
-import { NODE_FLAGS, parseNodeArguments, parseRetention } from '../../src/cli/node/flags.js';
+import { parseRetention } from '../../src/cli/node/flags.js';
 import { isLinkAttribute } from '../../src/testbed/scenario/topology/formats/named-graph.js';
 import { parseChurnTrace } from '../../src/testbed/scenario/traces.js';
 import { parseSetting } from '../../src/testbed/scenario/yaml/shape/setting-value.js';
@@ -15,6 +14,7 @@ import { DURATION_UNITS, SIZE_UNITS } from '../../src/text/units.js';
 import { ROOT } from '../architecture/sources.js';
 import { grading } from '../coursework/grader/submissions.js';
 import { problemsOf, read } from '../testbed/scenario/yaml/files.js';
+import { parseNodeFlags } from './support/parse-flags.js';
 
 /** The equivalent of 8,192 bytes in each size unit. */
 const SIZES = {
@@ -92,9 +92,7 @@ describe('units', () => {
 
   test.each(spellings(DURATIONS))('flags, settings and network files all parse %s as 54 seconds', (time) => {
     expect(parseRetention(undefined, time).age).toBeCloseTo(54_000);
-    expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumorInterval']).toBe(
-      54_000,
-    );
+    expect(parseNodeFlags([`-rtimer=${time}`]).settings['routeRumorInterval']).toBe(54_000);
     expect(parseDurationMs(time, '--for')).toBe(54_000);
     expect(parseTimeLimit(time)).toBeCloseTo(54);
     expect(parseDelayRange(time)).toEqual({ min: 54_000, max: 54_000 });

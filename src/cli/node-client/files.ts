@@ -16,8 +16,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes } from '../../text/format.js';
-import { commanderCommand } from '../commander-command.js';
-import { parseInteger } from '../go-flags.js';
+import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, openStandardInput, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
@@ -227,7 +226,7 @@ async function copyTo(output: string, bytes: AsyncIterable<Uint8Array>, { outFd 
 }
 
 interface SearchFlags extends NodeClientFlags {
-  readonly budget?: string;
+  readonly budget?: number;
 }
 
 const SEARCH_EXAMPLES = [
@@ -245,15 +244,18 @@ export const searchCommand = commanderCommand((io) =>
   )
     .argument('<keyword...>', 'substring to look for in file names; * is a wildcard')
     .option(...JSON_OPTION)
-    .option('--budget <n>', 'maximum number of nodes to search (default: expand the search automatically)')
+    .option(
+      '--budget <n>',
+      'maximum number of nodes to search (default: expand the search automatically)',
+      integerParser(0, Number.MAX_SAFE_INTEGER),
+    )
     .action((keywords: string[], flags: SearchFlags) => search(keywords, flags, io)),
 );
 
-async function search(keywords: string[], { json, budget = '0', ...to }: SearchFlags, io: Io): Promise<void> {
-  const nodes = parseInteger('--budget', budget, 0, Number.MAX_SAFE_INTEGER);
+async function search(keywords: string[], { json, budget = 0, ...to }: SearchFlags, io: Io): Promise<void> {
   const signal = io.stopSignal();
   await withNodeConnection(to, async (node) => {
-    const found = node.search(keywords, { budget: nodes, signal });
+    const found = node.search(keywords, { budget, signal });
     for await (const match of found) io.out(json ? formatJsonMessage(SearchMatch, match) : formatMatch(match));
     if (found.ended !== undefined) io.err(`peerster search: ${formatEnd(found.ended)}\n`);
   });

@@ -28,32 +28,21 @@ import type { AttachableServer } from '../../testbed/engines/attached/node/attac
 import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
+import { commanderCommand } from '../commander-command.js';
 import { Daemon, type LogFormatter } from '../daemon.js';
-import { commandWithGoFlags, type FlagValues } from '../go-flags.js';
-import { type Io, UsageError } from '../io.js';
+import { ExitError, type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { findWebUiFile } from '../web-files.js';
-import {
-  NODE_FLAG_GROUPS,
-  NODE_HELP_FOOTER,
-  NODE_USAGE,
-  type NodeArguments,
-  type NodeOutputFormat,
-  parseNodeArguments,
-} from './flags.js';
+import { createNodeParser, type NodeArguments, type NodeOutputFormat, parseNodeArguments } from './flags.js';
 
 /** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
-export const nodeCommand = commandWithGoFlags({
-  usage: NODE_USAGE,
-  flagGroups: NODE_FLAG_GROUPS,
-  notes: NODE_HELP_FOOTER,
-  showsVariables: true,
-  run,
+export const nodeCommand = commanderCommand((io) => {
+  const parser = createNodeParser();
+  return parser.action(() => run(parseNodeArguments(parser), io));
 });
 
-async function run(values: FlagValues, io: Io): Promise<number> {
-  const options = parseNodeArguments(values);
+async function run(options: NodeArguments, io: Io): Promise<void> {
   const logOptions = { ...options, name: options.name ?? options.defaultName };
   const format: LogFormatter = (...entry) => formatLogLine(logOptions, ...entry);
   const daemon = new Daemon(io, format, options.level !== 'error', options.settings.drainTimeout);
@@ -74,11 +63,10 @@ async function run(values: FlagValues, io: Io): Promise<number> {
     const runner = new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable);
     io.stopSignal(() => runner.skipHandover());
     await runner.run();
-    return 0;
   } catch (error) {
     if (options.format !== 'json') throw error;
     logger.log('error', error instanceof Error ? error.message : String(error));
-    return error instanceof UsageError ? 2 : 1;
+    throw new ExitError(error instanceof UsageError ? 2 : 1);
   } finally {
     await logger.flush();
     daemon.close(stopRequestedAt);

@@ -4,6 +4,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
+import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
@@ -18,263 +19,191 @@ import {
   validateStrategySettings,
 } from '../../node/option-checks.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
-import { SYNC_MODES } from '../../node/sync-mode.js';
+import { SYNC_MODES, type SyncMode } from '../../node/sync-mode.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
-import { type Flag, type FlagGroups, type FlagValues, parseInteger } from '../go-flags.js';
+import { collectValues, integerParser, optionalIntegerParser, withAlias } from '../commander-command.js';
 import { UsageError, withUsageErrors } from '../io.js';
 import { parseTags } from '../tags.js';
 
-export const NODE_FLAG_GROUPS: FlagGroups = {
-  'Gossip flags': [
-    {
-      name: 'name',
-      placeholder: 'NAME',
-      description:
-        'name of the node, used as the origin of its messages (default: node-PORT-HASH, or a random name if the gossip port is 0)',
-    },
-    {
-      name: 'gossip-addr',
-      alias: 'gossipAddr',
-      placeholder: 'IP:PORT',
-      defaultValue: '127.0.0.1:5000',
-      description:
+/** The options by help heading, in display order. */
+const OPTION_GROUPS = {
+  'Gossip options:': [
+    new Option(
+      '--name <name>',
+      'name of the node, used as the origin of its messages (default: node-PORT-HASH, or a random name if the gossip port is 0)',
+    ),
+    withAlias(
+      '-gossipAddr',
+      new Option(
+        '--gossip-addr <ip:port>',
         'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port',
-    },
-    {
-      name: 'advertise',
-      placeholder: 'HOST:PORT',
-      description:
-        'gossip address at which other machines reach this node, if different from --gossip-addr; needed behind NAT or a container bridge',
-    },
-    {
-      name: 'peers',
-      placeholder: 'IP:PORT,…',
-      description:
-        'comma-separated list of initial peers; can be repeated; a host name stands for all of its addresses',
-    },
+      ),
+    ).default('127.0.0.1:5000'),
+    new Option(
+      '--advertise <host:port>',
+      'gossip address at which other machines reach this node, if different from --gossip-addr; needed behind NAT or a container bridge',
+    ),
+    new Option(
+      '--peers <ip:port,…>',
+      'comma-separated list of initial peers; can be repeated; a host name stands for all of its addresses',
+    ).argParser(collectValues),
   ],
-  'Cluster flags': [
-    {
-      name: 'join',
-      placeholder: 'HOST:PORT,…',
-      description:
-        'join a cluster through these seeds and choose neighbors automatically; can be repeated; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
-    },
-    {
-      name: 'cluster-key',
-      placeholder: 'FILE',
-      description:
-        'encrypt and authenticate all gossip with the keys in this file, which is reloaded when it changes; see "peerster cluster-key" (default: no encryption)',
-    },
-    {
-      name: 'tag',
-      placeholder: 'KEY=VALUE',
-      description:
-        'tag that all members see in their member lists; can be repeated; the environment variable takes a comma-separated list',
-    },
-    {
-      name: 'membership',
-      description:
-        'keep a member list and detect failures (default: true with --join, and in a cluster without --peers)',
-    },
-    {
-      name: 'cluster',
-      placeholder: 'NAME',
-      description:
-        'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: "default" with --join or --cluster-key; otherwise no cluster, compatible with the EPFL course)',
-    },
+  'Cluster options:': [
+    new Option(
+      '--join <host:port,…>',
+      'join a cluster through these seeds and choose neighbors automatically; can be repeated; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
+    ).argParser(collectValues),
+    new Option(
+      '--cluster-key <file>',
+      'encrypt and authenticate all gossip with the keys in this file, which is reloaded when it changes; see "peerster cluster-key" (default: no encryption)',
+    ),
+    new Option(
+      '--tag <key=value>',
+      'tag that all members see in their member lists; can be repeated; the environment variable takes a comma-separated list',
+    ).argParser(collectValues),
+    new Option(
+      '--membership',
+      'keep a member list and detect failures (default: true with --join, and in a cluster without --peers)',
+    ),
+    new Option(
+      '--cluster <name>',
+      'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: "default" with --join or --cluster-key; otherwise no cluster, compatible with the EPFL course)',
+    ),
   ],
-  'Protocol flags': [
-    {
-      name: 'strategy',
-      placeholder: 'STRATEGY',
-      description:
-        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md (default: tree with membership, otherwise mongering)',
-    },
-    {
-      name: 'simple',
-      description: 'broadcast every message to all peers, without rumor mongering; same as --strategy=simple',
-    },
-    {
-      name: 'anti-entropy',
-      alias: 'antiEntropy',
-      placeholder: 'SECONDS',
-      defaultValue: '1',
-      description: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
-    },
-    {
-      name: 'rtimer',
-      placeholder: 'SECONDS',
-      defaultValue: '0',
-      description: 'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
-    },
-    {
-      name: 'set',
-      placeholder: 'NAME=VALUE,…',
-      description: 'override protocol settings, for example coin=80%; can be repeated (see docs/reference/settings.md)',
-    },
+  'Protocol options:': [
+    new Option(
+      '--strategy <strategy>',
+      'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md (default: tree with membership, otherwise mongering)',
+    ),
+    new Option('--simple', 'broadcast every message to all peers, without rumor mongering; same as --strategy=simple'),
+    withAlias(
+      '-antiEntropy',
+      new Option(
+        '--anti-entropy <seconds>',
+        'interval between Status packets sent to a random peer; 0 disables anti-entropy',
+      ),
+    )
+      .argParser(parseIntervalMs)
+      .default(1_000, '1'),
+    new Option(
+      '--rtimer <seconds>',
+      'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
+    )
+      .argParser(parseIntervalMs)
+      .default(0),
+    new Option(
+      '--set <name=value,…>',
+      'override protocol settings, for example coin=80%; can be repeated (see docs/reference/settings.md)',
+    ).argParser(collectValues),
   ],
-  'API and web UI flags': [
-    {
-      name: 'ui-port',
-      alias: 'UIPort',
-      placeholder: 'PORT',
-      defaultValue: '10000',
-      description: 'TCP port for the gRPC API; 0 picks a free port',
-    },
-    {
-      name: 'ui-addr',
-      alias: 'UIAddr',
-      placeholder: 'ADDRESS',
-      defaultValue: '127.0.0.1',
-      description: 'bind address for UIPort and GUIPort',
-    },
-    {
-      name: 'gui-port',
-      alias: 'GUIPort',
-      placeholder: 'PORT',
-      description:
+  'API and web UI options:': [
+    withAlias('-UIPort', new Option('--ui-port <port>', 'TCP port for the gRPC API; 0 picks a free port'))
+      .argParser(integerParser(0, 65_535))
+      .default(10_000),
+    withAlias('-UIAddr', new Option('--ui-addr <address>', 'bind address for UIPort and GUIPort')).default('127.0.0.1'),
+    withAlias(
+      '-GUIPort',
+      new Option(
+        '--gui-port <port>',
         'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
-    },
-    {
-      name: 'max-connections',
-      placeholder: 'NUMBER',
-      defaultValue: String(LIMITS.apiConnections),
-      description:
-        'maximum number of connections to UIPort and GUIPort with a call in progress, such as a watch; further callers receive RESOURCE_EXHAUSTED',
-    },
-    {
-      name: 'public-url',
-      placeholder: 'URL,…',
-      description:
-        'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
-    },
-    {
-      name: 'tls',
-      placeholder: 'DIR',
-      variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is reserved for the client's certificates.
-      description:
-        'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/guides/secure-api.md)',
-    },
-    {
-      name: 'token-file',
-      placeholder: 'FILE',
-      variable: 'PEERSTER_NODE_TOKEN_FILE',
-      description: 'accept the bearer tokens listed in this file (created if missing)',
-    },
-    {
-      name: 'insecure',
-      description:
-        'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
-    },
+      ),
+    ).argParser(optionalIntegerParser(65_535)),
+    new Option(
+      '--max-connections <number>',
+      'maximum number of connections to UIPort and GUIPort with a call in progress, such as a watch; further callers receive RESOURCE_EXHAUSTED',
+    )
+      .argParser(integerParser(1, MAX_CONNECTION_LIMIT))
+      .default(LIMITS.apiConnections),
+    new Option(
+      '--public-url <url,…>',
+      'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
+    ).argParser(collectValues),
+    new Option(
+      '--tls <dir>',
+      'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/guides/secure-api.md)',
+    ),
+    new Option('--token-file <file>', 'accept the bearer tokens listed in this file (created if missing)'),
+    new Option(
+      '--insecure',
+      'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
+    ),
   ],
-  'Storage flags': [
-    {
-      name: 'data',
-      placeholder: 'DIR',
-      description: 'persist the log, peers and files in this directory across restarts (default: no persistence)',
-    },
-    {
-      name: 'sync',
-      placeholder: 'MODE',
-      defaultValue: 'always',
-      description:
-        'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
-    },
-    {
-      name: 'retention-size',
-      placeholder: 'SIZE',
-      description:
-        'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
-    },
-    {
-      name: 'retention-age',
-      placeholder: 'DURATION',
-      description:
-        'allow messages older than this to be deleted from the log on disk, for example 12h or 30d (default: no limit)',
-    },
-    {
-      name: 'forget-peers',
-      description: 'ignore the peers stored in the data directory; useful if addresses change between runs',
-    },
+  'Storage options:': [
+    new Option(
+      '--data <dir>',
+      'persist the log, peers and files in this directory across restarts (default: no persistence)',
+    ),
+    new Option(
+      '--sync <mode>',
+      'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
+    )
+      .choices(SYNC_MODES)
+      .default('always'),
+    new Option(
+      '--retention-size <size>',
+      'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
+    ),
+    new Option(
+      '--retention-age <duration>',
+      'allow messages older than this to be deleted from the log on disk, for example 12h or 30d (default: no limit)',
+    ),
+    new Option(
+      '--forget-peers',
+      'ignore the peers stored in the data directory; useful if addresses change between runs',
+    ),
   ],
-  'File sharing flags': [
-    {
-      name: 'shared',
-      placeholder: 'DIR',
-      defaultValue: '_SharedFiles',
-      description: 'directory containing the files that can be shared',
-    },
-    {
-      name: 'downloads',
-      placeholder: 'DIR',
-      defaultValue: '_Downloads',
-      description: 'directory for downloaded files',
-    },
+  'File sharing options:': [
+    new Option('--shared <dir>', 'directory containing the files that can be shared').default('_SharedFiles'),
+    new Option('--downloads <dir>', 'directory for downloaded files').default('_Downloads'),
   ],
-  'Output and monitoring flags': [
-    {
-      name: 'output',
-      placeholder: 'FORMAT',
-      description:
-        "format of the events on standard output: text (the EPFL course's format) or none (default: text; with membership, text without the periodic status lines)",
-    },
-    { name: 'json', description: 'print events and logs as JSON, one object per line' },
-    {
-      name: 'log-level',
-      placeholder: 'LEVEL',
-      description: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')} (default: warn, plus one info line at startup)`,
-    },
-    {
-      name: 'log-format',
-      placeholder: 'FORMAT',
-      description: `log format: ${LOG_FORMATS.join(' or ')} (default: json with --json, otherwise pretty)`,
-    },
-    {
-      name: 'metrics',
-      placeholder: '[ADDRESS:]PORT',
-      description:
-        'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
-    },
-    { name: 'v', description: 'print "Gossiper running" when the node is ready' },
-    {
-      name: 'ready',
-      description: 'print a JSON line with the bound addresses when the node accepts calls, without waiting for a seed',
-    },
+  'Output and monitoring options:': [
+    new Option(
+      '--output <format>',
+      "format of the events on standard output; text is the EPFL course's format (default: text; with membership, text without the periodic status lines)",
+    ).choices(['text', 'none']),
+    new Option('--json', 'print events and logs as JSON, one object per line'),
+    new Option(
+      '--log-level <level>',
+      'minimum level to log to standard error (default: warn, plus one info line at startup)',
+    ).choices(LOG_LEVELS),
+    new Option('--log-format <format>', 'log format (default: json with --json, otherwise pretty)').choices(
+      LOG_FORMATS,
+    ),
+    new Option(
+      '--metrics <[address:]port>',
+      'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
+    ),
+    new Option('-v', 'print "Gossiper running" when the node is ready'),
+    new Option(
+      '--ready',
+      'print a JSON line with the bound addresses when the node accepts calls, without waiting for a seed',
+    ),
   ],
-  'Testing flags': [
-    {
-      name: 'seed',
-      placeholder: 'NUMBER',
-      description:
-        'seed for random choices such as peer selection; secrets and IDs do not depend on it (default: random)',
-    },
-    {
-      name: 'allow-attach',
-      description:
-        'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/guides/attached-nodes.md)',
-    },
+  'Testing options:': [
+    new Option(
+      '--seed <number>',
+      'seed for random choices such as peer selection; secrets and IDs do not depend on it (default: random)',
+    ).argParser(optionalIntegerParser(Number.MAX_SAFE_INTEGER)),
+    new Option(
+      '--allow-attach',
+      'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/guides/attached-nodes.md)',
+    ),
   ],
 };
 
-export const NODE_FLAGS: readonly Flag[] = Object.values(NODE_FLAG_GROUPS).flat();
+const DESCRIPTION = [
+  "Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, …) and logs to standard error.",
+  'Before it stops, the node hands over the messages that no remaining neighbor has, for at most 15 s (--set=drainTimeout=MS). A second signal ends the wait.',
+  'Every option also works with one dash, and boolean options accept =true and =false. The aliases are the names that the EPFL course uses.',
+].join('\n\n');
 
-export const NODE_USAGE = `Usage: peerster node [FLAGS]
-
-Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to
-standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, …)
-and logs to standard error.
-
-Before it stops, the node hands over the messages that no remaining neighbor
-has, for at most 15 s (--set=drainTimeout=MS). A second signal ends the wait.
-`;
-
-export const NODE_HELP_FOOTER = `Examples:
+const NOTES = `
+Examples:
   peerster node --name=alice --ui-port=10000 --gossip-addr=127.0.0.1:5000
   peerster node --name bob --ui-port 10001 --gossip-addr 127.0.0.1:5001 \\
     --peers 127.0.0.1:5000,127.0.0.1:5002
@@ -286,8 +215,62 @@ export const NODE_HELP_FOOTER = `Examples:
 Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
 start (for example, because a port or its name is in use), or stops with
 messages that its cluster is missing and that are not on disk; 2 for invalid
-flags.
-`;
+flags.`;
+
+/** Creates the parser of `peerster node`, without an action. */
+export function createNodeParser(): Parser {
+  const parser = new Parser('peerster node').description(DESCRIPTION).addHelpText('after', NOTES);
+  for (const [heading, options] of Object.entries(OPTION_GROUPS))
+    for (const option of options) parser.addOption(option.helpGroup(heading));
+  return parser;
+}
+
+/** The parsed values of the options. Intervals are in milliseconds. */
+interface NodeFlags {
+  readonly name?: string;
+  readonly gossipAddr: string;
+  readonly advertise?: string;
+  readonly peers?: readonly string[];
+  readonly join?: readonly string[];
+  readonly tag?: readonly string[];
+  readonly membership?: boolean;
+  readonly clusterKey?: string;
+  readonly cluster?: string;
+  readonly strategy?: string;
+  readonly simple?: boolean;
+  readonly antiEntropy: number;
+  readonly rtimer: number;
+  readonly set?: readonly string[];
+  readonly uiPort: number;
+  readonly uiAddr: string;
+  readonly guiPort?: number | '';
+  readonly maxConnections: number;
+  readonly publicUrl?: readonly string[];
+  readonly tls?: string;
+  readonly tokenFile?: string;
+  readonly insecure?: boolean;
+  readonly data?: string;
+  readonly sync: SyncMode;
+  readonly retentionSize?: string;
+  readonly retentionAge?: string;
+  readonly forgetPeers?: boolean;
+  readonly shared: string;
+  readonly downloads: string;
+  readonly output?: 'text' | 'none';
+  readonly json?: boolean;
+  readonly logLevel?: LogLevel;
+  readonly logFormat?: LogFormat;
+  readonly metrics?: string;
+  readonly v?: boolean;
+  readonly ready?: boolean;
+  readonly seed?: number | '';
+  readonly allowAttach?: boolean;
+}
+
+/** Reports whether an option is on the command line rather than in the environment, which several nodes may share. */
+function isOnCommandLine(parser: Parser, name: keyof NodeFlags): boolean {
+  return parser.getOptionValueSource(name) === 'cli';
+}
 
 /**
  * Parses the retention flags. An undefined value means no limit.
@@ -344,70 +327,65 @@ export interface NodeArguments
 export type NodeOutputFormat = 'text' | 'json' | 'none';
 
 /** Returns the format that --json or --output selects, if any. Either flag overrides the variable of the other. */
-function parseOutputFormat(values: FlagValues): NodeOutputFormat | undefined {
-  const isJson = values.isEnabled('json');
-  if (isJson && !values.isOnCommandLine('output')) return 'json';
-  if (isJson && values.isOnCommandLine('json')) throw new UsageError('--json cannot be combined with --output');
-  return values.get('output') === undefined ? undefined : parseChoice('output', ['text', 'none'] as const, values);
+function selectOutputFormat(parser: Parser): NodeOutputFormat | undefined {
+  const { json, output } = parser.opts<NodeFlags>();
+  if (json && !isOnCommandLine(parser, 'output')) return 'json';
+  if (json && isOnCommandLine(parser, 'json')) throw new UsageError('--json cannot be combined with --output');
+  return output;
 }
 
 /** Converts the parsed flags to node options. Throws UsageError if a value is invalid or flags conflict. */
-export function parseNodeArguments(values: FlagValues): NodeArguments {
-  const selectedOutput = parseOutputFormat(values);
+export function parseNodeArguments(parser: Parser): NodeArguments {
+  const flags = parser.opts<NodeFlags>();
+  const selectedOutput = selectOutputFormat(parser);
   const output = selectedOutput ?? 'text';
-  const metrics = values.get('metrics') ?? '';
-  const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
-  checkStorageFlags(values);
-  const peers = splitAddresses(values.getAll('peers'));
+  const { metrics = '', logLevel: level } = flags;
+  checkStorageFlags(parser);
+  const peers = splitAddresses(flags.peers);
   const requested = {
-    cluster: values.get('cluster') || undefined,
-    join: splitAddresses(values.getAll('join')).map((address) => address.trim()),
-    clusterKey: toAbsolute(values.get('cluster-key')),
-    membership: values.get('membership') === undefined ? undefined : values.isEnabled('membership'),
-    tags: parseTags(values.getAll('tag'), values.isOnCommandLine('tag') ? 'cli' : 'env'),
+    cluster: flags.cluster || undefined,
+    join: splitAddresses(flags.join).map((address) => address.trim()),
+    clusterKey: toAbsolute(flags.clusterKey),
+    membership: parser.getOptionValueSource('membership') === undefined ? undefined : flags.membership === true,
+    tags: parseTags(flags.tag ?? [], isOnCommandLine(parser, 'tag') ? 'cli' : 'env'),
   };
   const { cluster, membership } = withUsageErrors(() => resolveClusterOptions(requested, peers.length > 0));
   const parsed: NodeArguments = {
     ...requested,
     membership,
-    name: values.get('name'),
+    name: flags.name,
     cluster: cluster && withUsageErrors(() => validateClusterName(cluster)),
-    defaultName: defaultName(values.get('gossip-addr') as string),
-    gossipAddress: values.get('gossip-addr') as string,
-    advertise: values.get('advertise'),
-    forgetPeers: values.isEnabled('forget-peers'),
+    defaultName: defaultName(flags.gossipAddr),
+    gossipAddress: flags.gossipAddr,
+    advertise: flags.advertise,
+    forgetPeers: flags.forgetPeers === true,
     peers,
     settings: {
-      antiEntropy: parseSeconds('anti-entropy', values),
-      routeRumorInterval: parseSeconds('rtimer', values),
-      ...parseSettings(values.getAll('set')),
+      antiEntropy: flags.antiEntropy,
+      routeRumorInterval: flags.rtimer,
+      ...parseSettings(flags.set),
     },
-    seed: parseOptionalNumber('seed', values, Number.MAX_SAFE_INTEGER),
+    seed: flags.seed === '' ? undefined : flags.seed,
     directories: {
-      shared: values.get('shared') as string,
-      downloads: values.get('downloads') as string,
-      data: toAbsolute(values.get('data')),
+      shared: flags.shared,
+      downloads: flags.downloads,
+      data: toAbsolute(flags.data),
     },
-    sync: parseChoice('sync', SYNC_MODES, values),
-    retention: parseRetention(values.get('retention-size'), values.get('retention-age')),
-    ui: parseUi(values),
-    guiPort: parseOptionalNumber('gui-port', values, 65_535),
-    origins: withUsageErrors(() => parseOrigins(splitAddresses(values.getAll('public-url')))),
-    strategy: parseStrategy(values, membership ? 'tree' : 'mongering'),
-    verbose: values.isEnabled('v'),
-    ready: values.isEnabled('ready'),
+    sync: flags.sync,
+    retention: parseRetention(flags.retentionSize, flags.retentionAge),
+    ui: parseUi(flags),
+    guiPort: flags.guiPort === '' ? undefined : flags.guiPort,
+    origins: withUsageErrors(() => parseOrigins(splitAddresses(flags.publicUrl))),
+    strategy: parseStrategy(parser, membership ? 'tree' : 'mongering'),
+    verbose: flags.v === true,
+    ready: flags.ready === true,
     output,
     printsStatus: selectedOutput !== undefined || !membership,
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
-    format:
-      values.get('log-format') === undefined
-        ? output === 'json'
-          ? 'json'
-          : 'pretty'
-        : parseChoice('log-format', LOG_FORMATS, values),
+    format: flags.logFormat ?? (output === 'json' ? 'json' : 'pretty'),
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '--metrics')),
-    allowsAttach: values.isEnabled('allow-attach'),
+    allowsAttach: flags.allowAttach === true,
   };
   withUsageErrors(() => validateClusterMember(cluster, parsed.settings, parsed.strategy === 'simple'));
   return parsed;
@@ -417,25 +395,27 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
  * Rejects storage flags that would have no effect without a data directory. Environment variables are exempt because
  * they may be intended for other nodes.
  */
-function checkStorageFlags(values: FlagValues): void {
-  const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isOnCommandLine(name));
-  if (flag !== undefined && values.get('data') === undefined)
-    throw new UsageError(`--${flag} requires a data directory; add --data=DIR`);
+function checkStorageFlags(parser: Parser): void {
+  const option = OPTION_GROUPS['Storage options:'].find(
+    (each) => parser.getOptionValueSource(each.attributeName()) === 'cli',
+  );
+  if (option !== undefined && parser.opts<NodeFlags>().data === undefined)
+    throw new UsageError(`${option.long} requires a data directory; add --data=DIR`);
 }
 
 /** Splits comma-separated lists of addresses and drops the empty items. */
-function splitAddresses(lists: readonly string[]): string[] {
+function splitAddresses(lists: readonly string[] = []): string[] {
   return lists.flatMap((list) => list.split(',')).filter((address) => address.trim() !== '');
 }
 
-function parseUi(values: FlagValues): NodeArguments['ui'] {
+function parseUi(flags: NodeFlags): NodeArguments['ui'] {
   return {
-    host: values.get('ui-addr') as string,
-    port: parseInteger('--ui-port', values.get('ui-port') as string, 0, 65_535),
-    maxConnections: parseInteger('--max-connections', values.get('max-connections') as string, 1, MAX_CONNECTION_LIMIT),
-    insecure: values.isEnabled('insecure'),
-    tls: toAbsolute(values.get('tls')),
-    tokenFile: toAbsolute(values.get('token-file')),
+    host: flags.uiAddr,
+    port: flags.uiPort,
+    maxConnections: flags.maxConnections,
+    insecure: flags.insecure === true,
+    tls: toAbsolute(flags.tls),
+    tokenFile: toAbsolute(flags.tokenFile),
   };
 }
 
@@ -459,20 +439,17 @@ function defaultName(gossipAddress: string): string {
  * @throws UsageError if the strategy is invalid or conflicts with --simple, or if --strategy is omitted and a setting
  *   requires another strategy.
  */
-function parseStrategy(values: FlagValues, fallback: string): string {
-  const [strategy, isExplicit] = [values.get('strategy') ?? fallback, values.isOnCommandLine('strategy')];
-  if (values.isEnabled('simple') && isExplicit && strategy !== 'simple')
+function parseStrategy(parser: Parser, fallback: string): string {
+  const flags = parser.opts<NodeFlags>();
+  const [strategy, isExplicit] = [flags.strategy ?? fallback, isOnCommandLine(parser, 'strategy')];
+  if (flags.simple && isExplicit && strategy !== 'simple')
     throw new UsageError(`--simple cannot be combined with --strategy=${strategy}`);
-  if (values.isEnabled('simple')) return 'simple';
+  if (flags.simple) return 'simple';
   const checked = withUsageErrors(() => checkStrategyName(strategy));
   if (!isStrategyName(checked)) return mapStrategyPath(checked, resolve);
   if (!isExplicit)
     withUsageErrors(() =>
-      validateStrategySettings(
-        parseSettings(values.getAll('set')),
-        checked,
-        (needed) => `by default; add --strategy=${needed}`,
-      ),
+      validateStrategySettings(parseSettings(flags.set), checked, (needed) => `by default; add --strategy=${needed}`),
     );
   return checked;
 }
@@ -481,22 +458,14 @@ function toAbsolute(path: string | undefined): string | undefined {
   return path === undefined ? undefined : resolve(path);
 }
 
-function parseOptionalNumber(name: string, values: FlagValues, max: number): number | undefined {
-  const text = values.get(name);
-  return text === undefined || text === '' ? undefined : parseInteger(`--${name}`, text, 0, max);
-}
-
-function parseSeconds(name: string, values: FlagValues): number {
-  const text = values.get(name) as string;
+function parseIntervalMs(text: string): number {
   const ms = parseQuantity(text, DURATION_UNITS, 's');
   if (ms === undefined || ms > 3_600_000)
-    throw new UsageError(
-      `invalid --${name} value "${text}": must be between 0 and 3600 seconds, for example 10 or 500ms`,
-    );
+    throw new InvalidArgumentError('must be between 0 and 3600 seconds, for example 10 or 500ms');
   return roundToMilliseconds(ms);
 }
 
-function parseSettings(lists: readonly string[]): Partial<Settings> {
+function parseSettings(lists: readonly string[] = []): Partial<Settings> {
   const pairs = lists.flatMap((list) => list.split(',')).filter((pair) => pair !== '');
   return Object.fromEntries(pairs.map(parseSettingPair));
 }
@@ -508,12 +477,4 @@ function parseSettingPair(pair: string): [string, SettingValue] {
   const setting = SETTING_NAMES.find((each) => each === name);
   // An unknown name is passed through, and the node rejects it at startup.
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))];
-}
-
-function parseChoice<T extends string>(name: string, choices: readonly T[], values: FlagValues): T {
-  const text = values.get(name) as string;
-  const choice = choices.find((each) => each === text);
-  if (choice === undefined)
-    throw new UsageError(`invalid --${name} value "${text}": must be one of ${choices.join(', ')}`);
-  return choice;
 }

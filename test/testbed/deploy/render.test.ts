@@ -2,13 +2,12 @@
 
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { parseFlags } from '../../../src/cli/go-flags.js';
-import { NODE_FLAGS, parseNodeArguments } from '../../../src/cli/node/flags.js';
 import { type PodAccess, renderKubernetes } from '../../../src/testbed/deploy/kubernetes.js';
 import { type RenderedNetwork, renderCompose, renderPodman } from '../../../src/testbed/deploy/rendered-network.js';
 import type { AttachedNode } from '../../../src/testbed/scenario/attached-node.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
+import { parseNodeFlags } from '../../cli/support/parse-flags.js';
 
 interface Container {
   readonly image: string;
@@ -194,8 +193,8 @@ function flagOf(set: Manifest, name: string): string | undefined {
 
 test('renderKubernetes passes all settings to the nodes, including settings that only other strategies use', () => {
   const [set] = setsOf('nodes: 2\ntopology: line\nstrategy: tree\nsettings: { coin: 0.8 }\n');
-  const values = parseFlags(NODE_FLAGS, containerOf(set).args.slice(1), {});
-  expect(parseNodeArguments(values)).toMatchObject({ strategy: 'tree', settings: { coin: 0.8 }, allowsAttach: true });
+  const options = parseNodeFlags(containerOf(set).args.slice(1));
+  expect(options).toMatchObject({ strategy: 'tree', settings: { coin: 0.8 }, allowsAttach: true });
 });
 
 test('renderKubernetes puts identical nodes in one StatefulSet whose pod ordinals match the node numbers', () => {
@@ -302,7 +301,7 @@ test('renderKubernetes runs pods as an unprivileged user, with health probes and
 
 describe('a self-organizing cluster', () => {
   const cluster = scenarioOf('nodes: 3\njoin: [n1, n2]\ntags: { cost: $5 }');
-  const optionsOf = (args: readonly string[]) => parseNodeArguments(parseFlags(NODE_FLAGS, args.slice(1), {}));
+  const optionsOf = (args: readonly string[]) => parseNodeFlags(args.slice(1));
 
   test('joins through pod names and mounts a Secret that the start commands create', () => {
     const network = renderKubernetes(cluster, { image: 'peerster', access: { kind: 'insecure' } });

@@ -4,8 +4,6 @@ import { EventEmitter } from 'node:events';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { parseFlags } from '../../../../src/cli/go-flags.js';
-import { NODE_FLAGS, parseNodeArguments } from '../../../../src/cli/node/flags.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-engine.js';
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
@@ -21,6 +19,7 @@ import {
   SupervisedProcess,
 } from '../../../../src/testbed/supervisor/supervised-process.js';
 import { runSupervisor } from '../../../../src/testbed/supervisor/supervisor.js';
+import { parseNodeFlags } from '../../../cli/support/parse-flags.js';
 import { captureError } from '../../../support/capture-error.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
 
@@ -200,7 +199,7 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
     data: '/data',
     settings: settings({ antiEntropy: 300, hopLimit: 5 }),
   } as unknown as NodeInit;
-  expect(parseNodeArguments(parseFlags(NODE_FLAGS, buildNodeFlags(init, undefined), {}))).toMatchObject({
+  expect(parseNodeFlags(buildNodeFlags(init, undefined))).toMatchObject({
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
