@@ -2,6 +2,9 @@
 //
 // The generated script calls `peerster completion SHELL --line LINE` whenever the user presses Tab. The candidates come
 // from the commands' own parsers, so the script does not need to change when a command does.
+//
+// The @bomb.sh/tab library (0.0.23) cannot replace this module. It does not complete file names, does not wait for
+// asynchronous candidates, and passes candidates to the shell unescaped.
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
