@@ -17,6 +17,7 @@ import {
   writeTextField,
   writeUintField,
 } from '../../../wire/protobuf.js';
+import { crc32 } from '../crc32.js';
 
 /**
  * An entry as stored in the on-disk log. `receivedFrom` is an address of the form `ip:port`, and `at` is in milliseconds
@@ -349,7 +350,7 @@ export const GROUP_HEADER_BYTES = RECORD_FRAME_BYTES + 4;
  */
 export function writeFrame(bytes: Uint8Array, at: number, end: number, kind: number, seed: number): void {
   writeUint32(bytes, at + 4, (end - at - RECORD_FRAME_BYTES) | (kind << 24));
-  writeUint32(bytes, at, crc32(bytes, at + 4, end, seed));
+  writeUint32(bytes, at, computeChecksum(bytes, at, end, seed));
 }
 
 /** Returns the end offset of the record at `at`, or -1 if no valid record starts there. */
@@ -362,7 +363,7 @@ export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): numb
   // Reject a group header of the wrong length without computing its checksum. Otherwise, messages that imitate long
   // headers could slow down recovery.
   if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_HEADER_BYTES) return -1;
-  return readUint32(bytes, at) === crc32(bytes, at + 4, end, seed) ? end : -1;
+  return readUint32(bytes, at) === computeChecksum(bytes, at, end, seed) ? end : -1;
 }
 
 /** Returns the end offset of the record body that starts at `at`. */
@@ -387,62 +388,21 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   return (low | ((bytes[at + 3] as number) << 24)) >>> 0;
 }
 
-/** CRC-32 lookup tables for the slicing-by-8 algorithm: eight tables of 256 entries each. */
-const CRC_TABLES = makeTables();
-
-/**
- * Computes the zlib-compatible CRC-32 of the bytes from `at` to `end`. CRC-32 detects every burst error of up to 32
- * bits.
- *
- * `zlib.crc32` is not used because it requires Node.js 20.15, and its call overhead exceeds the cost of checksumming a
- * short record here.
- *
- * @param seed Initial checksum value.
- */
-export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): number {
-  let crc = ~seed;
-  let i = at;
-  for (const last = end - 7; i < last; i += 8) {
-    crc ^=
-      (bytes[i] as number) |
-      ((bytes[i + 1] as number) << 8) |
-      ((bytes[i + 2] as number) << 16) |
-      ((bytes[i + 3] as number) << 24);
-    crc =
-      (CRC_TABLES[1792 | (crc & 0xff)] as number) ^
-      (CRC_TABLES[1536 | ((crc >>> 8) & 0xff)] as number) ^
-      (CRC_TABLES[1280 | ((crc >>> 16) & 0xff)] as number) ^
-      (CRC_TABLES[1024 | (crc >>> 24)] as number) ^
-      (CRC_TABLES[768 | (bytes[i + 4] as number)] as number) ^
-      (CRC_TABLES[512 | (bytes[i + 5] as number)] as number) ^
-      (CRC_TABLES[256 | (bytes[i + 6] as number)] as number) ^
-      (CRC_TABLES[bytes[i + 7] as number] as number);
-  }
-  for (; i < end; i++) crc = (crc >>> 8) ^ (CRC_TABLES[(crc ^ (bytes[i] as number)) & 0xff] as number);
-  return ~crc >>> 0;
+/** Returns the CRC-32 of the record from `at` to `end`, excluding its checksum field. The seed wraps at 32 bits. */
+function computeChecksum(bytes: Uint8Array, at: number, end: number, seed: number): number {
+  return crc32(bytes.subarray(at + 4, end), seed >>> 0);
 }
+
+/** The CRC-32 generator polynomial, in reversed bit order. */
+const CRC_POLYNOMIAL = 0xedb8_8320;
 
 /** Recovers the checksum seed of the group header at `at` by running the CRC computation backward. */
 export function recoverChecksumSeed(bytes: Uint8Array, at: number): number {
   let crc = ~readUint32(bytes, at);
   for (let i = at + GROUP_HEADER_BYTES - 1; i >= at + 4; i--) {
-    // The high byte identifies an entry of the first CRC table, because all 256 entries have different high bytes.
-    const index = CRC_TABLES.findIndex((entry) => entry >>> 24 === crc >>> 24);
-    crc = ((crc ^ (CRC_TABLES[index] as number)) << 8) | (index ^ (bytes[i] as number));
+    // A forward step shifts right and applies the polynomial if it shifted out a 1. Only that case sets the sign bit.
+    for (let bit = 0; bit < 8; bit++) crc = crc < 0 ? ((crc ^ CRC_POLYNOMIAL) << 1) | 1 : crc << 1;
+    crc ^= bytes[i] as number;
   }
   return ~crc >>> 0;
-}
-
-function makeTables(): Int32Array {
-  const tables = new Int32Array(8 * 256);
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ 0xedb8_8320 : crc >>> 1;
-    tables[byte] = crc;
-  }
-  for (let i = 256; i < tables.length; i++) {
-    const before = tables[i - 256] as number;
-    tables[i] = (before >>> 8) ^ (tables[before & 0xff] as number);
-  }
-  return tables;
 }

@@ -4,8 +4,16 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { summarize } from '../../../../src/core/rumors/log-entry.js';
+import { portableCrc32 } from '../../../../src/node/storage/crc32.js';
 import { readLog } from '../../../../src/node/storage/log/read-log.js';
-import { crc32, type StoredEntry } from '../../../../src/node/storage/log/records.js';
+import {
+  findRecordEnd,
+  GROUP_HEADER_BYTES,
+  RecordKind,
+  recoverChecksumSeed,
+  type StoredEntry,
+  writeFrame,
+} from '../../../../src/node/storage/log/records.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { unnumbered } from '../../../support/messages.js';
 import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
@@ -210,5 +218,11 @@ test('crc32 matches zlib for any length, offset and seed', () => {
   for (let at = 0; at < 9; at++)
     for (let end = at; end < bytes.length; end++)
       for (const seed of [0, 0xdead_beef])
-        expect(crc32(bytes, at, end, seed)).toBe(zlibCrc32(bytes.subarray(at, end), seed));
+        expect(portableCrc32(bytes.subarray(at, end), seed)).toBe(zlibCrc32(bytes.subarray(at, end), seed));
+});
+
+test.each([0, 0xdead_beef, 2 ** 32 + 5])('a group header verifies with seed %d and reveals its low 32 bits', (seed) => {
+  const bytes = seededBytes(GROUP_HEADER_BYTES);
+  writeFrame(bytes, 0, bytes.length, RecordKind.group, seed);
+  expect([findRecordEnd(bytes, 0, seed), recoverChecksumSeed(bytes, 0)]).toEqual([bytes.length, seed % 2 ** 32]);
 });
