@@ -6,7 +6,8 @@ import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDef
 import { ClientError, Status, Metadata as Trailer } from 'nice-grpc-common';
 import { openChannel } from '../../clients/typescript/src/channel.js';
 import { fromGrpcError } from '../../clients/typescript/src/errors.js';
-import { API_REGISTRY, parseJsonRequest } from '../api/gateway/json.js';
+import { parseJsonRequest } from '../api/gateway/json.js';
+import { API_REGISTRY } from '../api/registry.js';
 import { STATUS_DETAILS_KEY } from '../api/status.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { DESCRIPTOR_SET } from '../gen/descriptors.js';

@@ -1,5 +1,7 @@
 // Tests the gRPC server reflection service.
 
+import { equals, fromBinary } from '@bufbuild/protobuf';
+import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import {
   type ClientDuplexStream,
   credentials,
@@ -8,6 +10,7 @@ import {
 } from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer } from '@grpc/proto-loader';
 import { expect, test } from 'vitest';
+import { API_REGISTRY } from '../../src/api/registry.js';
 import { DESCRIPTOR_SET } from '../../src/gen/descriptors.js';
 import { startTestServer } from './test-server.js';
 
@@ -71,7 +74,10 @@ async function checkReflection(address: string, version: string): Promise<void> 
     'google.rpc.ErrorInfo',
   ]) {
     const { file_descriptor_response } = await reflection.ask({ file_containing_symbol: symbol });
-    expect([symbol, file_descriptor_response?.file_descriptor_proto.length]).toEqual([symbol, 1]);
+    // The file that defines the symbol precedes its imports. It must match the compiler's output, including comments.
+    const file = fromBinary(FileDescriptorProtoSchema, file_descriptor_response?.file_descriptor_proto[0] as Buffer);
+    const expected = API_REGISTRY.get(symbol.replace('.WatchRumors', ''))?.file.proto;
+    expect([symbol, expected && equals(FileDescriptorProtoSchema, file, expected)]).toEqual([symbol, true]);
   }
   const { file_descriptor_response } = await reflection.ask({ file_by_filename: 'google/protobuf/timestamp.proto' });
   expect(file_descriptor_response?.file_descriptor_proto).toHaveLength(1);

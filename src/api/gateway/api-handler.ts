@@ -30,10 +30,11 @@ import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
+import { API_REGISTRY } from '../registry.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
 import { type CallHandler, type HttpHandler, rejectRequest } from '../server/http-handler.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
-import { API_REGISTRY, parseJsonRequest } from './json.js';
+import { parseJsonRequest } from './json.js';
 
 /** Response headers that stop reverse proxies from buffering the messages of a stream. */
 const NO_BUFFERING_HEADERS = Object.entries({ 'x-accel-buffering': 'no', 'cache-control': 'no-cache, no-transform' });

@@ -2,24 +2,16 @@
 // against the schema to produce an error that names the field and the expected value.
 
 import {
-  createFileRegistry,
   type DescField,
   type DescMessage,
-  fromBinary,
   fromJson,
   fromJsonString,
   type JsonValue,
   type Message,
   ScalarType,
 } from '@bufbuild/protobuf';
-import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
-
-/** Descriptors of all API services and messages. They are slow to parse, so all servers in a process share them. */
-export const API_REGISTRY = createFileRegistry(
-  fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')),
-);
+import { API_REGISTRY } from '../registry.js';
 
 /**
  * Parses a request in the proto3 JSON format. Throws INVALID_REQUEST with a message that, unlike the library's errors,

@@ -1,8 +1,7 @@
 // gRPC server reflection, which lets tools such as grpcurl discover the API.
 
-import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
-import { mapStream, type RpcMethod } from '../rpc-method.js';
+import { type RpcMethod } from '../rpc-method.js';
 
 /** Versions of the reflection protocol. Both use the same messages, but older tools support only v1alpha. */
 const VERSIONS = ['v1', 'v1alpha'];
@@ -16,7 +15,7 @@ export function createReflectionMethods(services: readonly string[]): RpcMethod[
   let loaded: Promise<ReflectionHandler> | undefined;
   // Load the reflection library and the descriptors on the first call, to keep startup fast.
   const call: ReflectionHandler = async function* (requests, context) {
-    loaded ??= load(all);
+    loaded ??= import('./reflection-handler.js').then(({ createReflectionHandler }) => createReflectionHandler(all));
     yield* (await loaded)(requests, context);
   };
   return reflection.map((service) => ({
@@ -25,17 +24,4 @@ export function createReflectionMethods(services: readonly string[]): RpcMethod[
     responseStream: true,
     call,
   }));
-}
-
-async function load(services: string[]): Promise<ReflectionHandler> {
-  const { ServerReflection, ServerReflectionService } = await import('nice-grpc-server-reflection');
-  const { requestDeserialize, responseSerialize } = ServerReflectionService.serverReflectionInfo;
-  const service = ServerReflection(Buffer.from(DESCRIPTOR_SET, 'base64'), services);
-  return async function* (requests, context) {
-    const decoded = mapStream(requests as AsyncIterable<Uint8Array>, (bytes) => requestDeserialize(Buffer.from(bytes)));
-    const responses = service.serverReflectionInfo(decoded, context) as AsyncIterable<
-      Parameters<typeof responseSerialize>[0]
-    >;
-    yield* mapStream(responses, responseSerialize);
-  };
 }

@@ -11,7 +11,7 @@ import { expect, test, vi } from 'vitest';
 import { AccessControl } from '../../../src/api/access/access-control.js';
 import { getRequiredScope } from '../../../src/api/access/method-scopes.js';
 import { TokenFile } from '../../../src/api/access/token-file.js';
-import { API_REGISTRY } from '../../../src/api/gateway/json.js';
+import { API_REGISTRY } from '../../../src/api/registry.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
