@@ -4,13 +4,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
-import {
-  formatCsv,
-  formatCsvCell,
-  formatJunit,
-  type JunitCase,
-  type JunitSuite,
-} from '../../testbed/report/exports.js';
+import { formatCsv, formatJunit, type JunitCase, type JunitSuite } from '../../testbed/report/exports.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
 import {
   type ClassGrades,
@@ -137,16 +131,13 @@ export function assignFileNames(submissions: readonly string[]): ReadonlyMap<str
   );
 }
 
-/** UTF-8 byte order mark. Without it, spreadsheet applications assume a legacy encoding. */
-const BYTE_ORDER_MARK = '\uFEFF';
-
 /**
  * Formats the grades as CSV (RFC 4180). In locales with a decimal comma, spreadsheet applications work better with
  * `grades.xlsx`, which contains the same table.
  */
 export function gradesToCsv(graded: ClassGrades): string {
-  const lines = buildTable(graded).map((row) => `${row.map(formatCsvCell).join(',')}\r\n`);
-  return [BYTE_ORDER_MARK, ...lines].join('');
+  // Without a byte order mark, spreadsheet applications assume a legacy encoding.
+  return formatCsv(buildTable(graded), { bom: true, record_delimiter: 'windows' });
 }
 
 /**

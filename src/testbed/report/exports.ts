@@ -1,5 +1,6 @@
 // Exports run results in machine-readable formats: JSON, CSV and JUnit XML.
 
+import { type Options, stringify } from 'csv-stringify/sync';
 import { settings } from '../../core/protocol/settings.js';
 import { formatOrigin } from '../../text/origin.js';
 import { VERSION } from '../../version.js';
@@ -53,35 +54,32 @@ export function startupFailureToJson({ name }: Scenario, reason: string, provena
 const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops';
 
 /**
- * Yields one CSV row for each rumor that each node stores at the end of a run. Latencies match those in the report, so
- * the latency is empty for nodes that are down at the end.
+ * Yields CSV text with one row for each rumor that each node stores at the end of a run. Latencies match those in the
+ * report, so the latency is empty for nodes that are down at the end.
  *
  * @param isFirst Whether to start with a provenance comment and the header row.
  */
 export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, isFirst: boolean): Generator<string> {
   const { engine, recorder, scenario } = network;
   if (isFirst) yield `${provenanceComment(network)}\n${CSV_COLUMNS}\n`;
-  const names = engine.names.map(formatCsvCell);
+  const { names } = engine;
   for (const rumor of recorder.deliveryTable.published) {
     const hops = rumor.hops();
-    for (const node of names.keys()) {
-      if (!rumor.isStoredAt(node)) continue;
-      const accepted = rumor.acceptedAt(node);
-      const cells = [
-        seed,
-        engine.kind,
-        formatCsvCell(strategyOf(scenario)),
-        formatCsvCell(formatOrigin(rumor.origin)),
-        rumor.id,
-        names[node],
-        names[rumor.deliveredBy(node)] ?? '',
-        rumor.publishedAt,
-        accepted,
-        formatCsvNumber(engine.state(node) === 'up' ? recorder.ageOf(rumor, node) : Number.NaN),
-        formatCsvNumber(hops[node] as number),
-      ];
-      yield `${cells.join(',')}\n`;
-    }
+    const receivers = [...names.keys()].filter((node) => rumor.isStoredAt(node));
+    const rows = receivers.map((node) => [
+      seed,
+      engine.kind,
+      strategyOf(scenario),
+      formatOrigin(rumor.origin),
+      rumor.id,
+      names[node] as string,
+      names[rumor.deliveredBy(node)] ?? '',
+      rumor.publishedAt,
+      rumor.acceptedAt(node),
+      formatCsvNumber(engine.state(node) === 'up' ? recorder.ageOf(rumor, node) : Number.NaN),
+      formatCsvNumber(hops[node] as number),
+    ]);
+    yield formatCsv(rows);
   }
 }
 
@@ -116,18 +114,18 @@ export function customMetricsCsv(strategies: readonly StrategyRuns[]): string {
   return formatCsv([[...SAMPLE_COLUMNS, ...names], ...rows]);
 }
 
-export function formatCsv(rows: readonly (readonly (string | number)[])[]): string {
-  return rows.map((row) => `${row.map(formatCsvCell).join(',')}\n`).join('');
+/** Formats rows as CSV. Cells with leading or trailing whitespace are quoted, because some readers would trim them. */
+export function formatCsv(rows: readonly (readonly (string | number)[])[], options?: Options): string {
+  return stringify([...rows], { cast: { string: sanitizeCell }, quoted_match: /^\s|\s$/, ...options });
 }
 
 /**
- * Escapes a CSV cell. Line breaks and other control characters become spaces. To prevent formula injection, text that a
- * spreadsheet would evaluate is prefixed with an apostrophe.
+ * Replaces control characters with spaces, and prefixes text that a spreadsheet would evaluate with an apostrophe. The
+ * library's `escape_formulas` option misses formulas after whitespace, and turns the numeric cell "-5" into text.
  */
-export function formatCsvCell(value: string | number): string {
-  const line = String(value).replaceAll(/\p{Cc}+/gu, ' ');
-  const escaped = /^\s*[=+\-@]/.test(line) && Number.isNaN(Number(line)) ? `'${line}` : line;
-  return /[",]|^\s|\s$/.test(escaped) ? `"${escaped.replaceAll('"', '""')}"` : escaped;
+function sanitizeCell(text: string): string {
+  const line = text.replaceAll(/\p{Cc}+/gu, ' ');
+  return /^\s*[=+\-@]/.test(line) && Number.isNaN(Number(line)) ? `'${line}` : line;
 }
 
 /**

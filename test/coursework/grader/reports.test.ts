@@ -16,7 +16,7 @@ import {
   writeReports,
 } from '../../../src/coursework/grader/grade-reports.js';
 import { renderClassPage, renderStudentPage } from '../../../src/coursework/grader/pages.js';
-import { formatCsvCell } from '../../../src/testbed/report/exports.js';
+import { formatCsv } from '../../../src/testbed/report/exports.js';
 import { gradedRun } from '../../support/submission-result.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
@@ -115,7 +115,7 @@ describe('grades.csv', () => {
       text.startsWith("'") && isFormula(text.slice(1)) ? text.slice(1) : text;
     fc.assert(
       fc.property(fc.array(cell, { minLength: 1, maxLength: 4 }), (cells) => {
-        const [row = []] = parseCsv(`${cells.map(formatCsvCell).join(',')}\r\n`);
+        const [row = []] = parseCsv(formatCsv([cells], { record_delimiter: 'windows' }));
         const expected = cells.map((text) => withoutApostrophe(text.replaceAll(/\p{Cc}+/gu, ' ')));
         return (
           row.length === cells.length &&

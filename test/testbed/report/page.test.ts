@@ -280,7 +280,8 @@ test('the network map marks unreached nodes, and the deliveries CSV lists sender
   expect(chartData?.map?.nodes.map(({ reached }) => reached)).toEqual([0, ...new Array<undefined>(11).fill(undefined)]);
   const network = await openScenario(SCENARIO, { seed: 7 });
   await network.run();
-  const rows = [...deliveryCsvRows(network, { seed: 7 } as ScenarioRun, true)];
+  const [header = '', ...chunks] = deliveryCsvRows(network, { seed: 7 } as ScenarioRun, true);
+  const rows = [header, ...chunks.join('').split(/(?<=\n)/)];
   expect(rows).toHaveLength(1 + 12);
   expect(rows[0]).toMatch(
     /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops\n$/,
@@ -299,7 +300,11 @@ test("the latencies in the CSV file match the report's mean after a node loses i
   ];
   const network = await openScenario({ ...SCENARIO, timeline, end: { kind: 'at', ms: 4_000 } }, { seed: 7 });
   const { report } = await network.run();
-  const rows = [...deliveryCsvRows(network, { seed: 7 } as ScenarioRun, false)].map((row) => row.split(','));
+  const csv = [...deliveryCsvRows(network, { seed: 7 } as ScenarioRun, false)].join('');
+  const rows = csv
+    .trimEnd()
+    .split('\n')
+    .map((row) => row.split(','));
   const ages = rows.flatMap(([, , , , , , from, , , age]) => (from === '' || age === '' ? [] : [Number(age)]));
   expect([rows.length, ages.length]).toEqual([12, 10]);
   expect(mean(ages)).toBeCloseTo(report.meanDelay as number);
