@@ -13,9 +13,11 @@ export function formatValue(value: number, unit = ''): string {
 
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
-/** Escapes text for use in HTML, SVG or XML content and attributes. Removes control characters that XML forbids. */
+/** Escapes text for use in HTML, SVG or XML content and attributes. Removes characters that XML forbids. */
 export function escapeMarkup(text: string): string {
-  return text.replace(/[&<>"]/g, (character) => ESCAPES[character] as string).replace(/[^\P{Cc}\t\n\r]/gu, '');
+  return text
+    .replace(/[&<>"]/g, (character) => ESCAPES[character] as string)
+    .replace(/[^\P{Cc}\t\n\r]|[\uFFFE\uFFFF]/gu, '');
 }
 
 /** Formats a pixel coordinate with at most one decimal place. */

@@ -16,7 +16,7 @@ import {
   writeReports,
 } from '../../../src/coursework/grader/grade-reports.js';
 import { renderClassPage, renderStudentPage } from '../../../src/coursework/grader/pages.js';
-import { formatCsv } from '../../../src/testbed/report/exports.js';
+import { formatCsv, formatJunit } from '../../../src/testbed/report/exports.js';
 import { gradedRun } from '../../support/submission-result.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
@@ -149,6 +149,10 @@ test('the JUnit report has one suite per submission and one failed test case per
     '<testsuite name="=HYPERLINK(&quot;x&quot;)" tests="2" failures="2" errors="0" skipped="0" time="60.000">',
   );
   expect(xml).toContain('<testsuite name="Zoë" tests="2" failures="0"');
+});
+
+test('the JUnit report omits characters that XML forbids', () => {
+  expect(formatJunit('a\0\u001B\uFFFE\uFFFF😀', [])).toContain('<testsuites name="a😀">');
 });
 
 test('the JUnit report marks a submission without a grade as "needs review"', () => {
