@@ -234,7 +234,12 @@ interface BoundPort {
   readonly listeners: readonly Server[];
 }
 
-/** Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose. */
+/**
+ * Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose.
+ *
+ * The connection injector of grpc-js is not sufficient. It hides the HTTP/2 sessions and streams, which access control,
+ * the connection limit and `ignoreDistantDeadlines` intercept. nice-grpc also provides no access to the injector.
+ */
 async function findListeners(bind: () => Promise<number>): Promise<BoundPort> {
   const servers: Server[] = [];
   const onListen = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
