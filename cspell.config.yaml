@@ -32,9 +32,6 @@ overrides:
   # These files name the Unix user "nobody".
   - filename: [docs/guides/containers.md, "scripts/verify/containers/*", "src/testbed/deploy/*", "test/node/storage/**"]
     ignoreWords: [nobody]
-  # The log format stores "learnt" as the kind of a discovered peer.
-  - filename: "src/node/storage/*"
-    ignoreWords: [learnt]
 # Discouraged words, each with its replacement.
 flagWords:
   - anew->again

@@ -168,7 +168,7 @@ describe('decoding of rumors', () => {
   test.each([
     ['reordered fields', '120c10010a01411a0548656c6c6f'],
     ['an unknown field', '120e0a014110011a0548656c6c6f2001'],
-    ['reserved fields that earlier versions wrote', '12150a014110011a0548656c6c6f8001ac02aa01023ff1'],
+    ['reserved fields', '12150a014110011a0548656c6c6f8001ac02aa01023ff1'],
     ['a leading unknown field', '120e20010a014110011a0548656c6c6f'],
     ['a leading unknown field numbered 32', '120f8002010a014110011a0548656c6c6f'],
     ['a missing field', '12030a0141', 'routeRumor'],

@@ -90,7 +90,3 @@ export function invalidSetting(message: string): PeersterError {
 export function isOverBudgetError(error: unknown): boolean {
   return error instanceof PeersterError && error.code === 'MEMORY_BUDGET_EXCEEDED';
 }
-
-/** The error message for every flag, option and setting of message signatures, which no longer exist. */
-export const SIGNATURES_REMOVED =
-  'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with --cluster-key';

@@ -77,7 +77,7 @@ export interface MemberRecord {
   readonly departure: 'left' | 'name-conflict' | undefined;
 }
 
-/** An address through which the next run of a node can rejoin its cluster. Older logs contain only `address`. */
+/** An address through which the next run of a node can rejoin its cluster. */
 export interface RejoinAddress {
   readonly address: string;
   readonly name?: string | undefined;

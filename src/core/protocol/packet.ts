@@ -393,7 +393,7 @@ export interface RouteAck {
 /** A packet of the route repair extension. Sent only to peers that announced `Capability.routes`. */
 export type RouteControlPacket = RouteRequest | RouteReply | RouteAck;
 
-/** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. The value 4 is retired. */
+/** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. The value 4 is reserved. */
 export const Capability = {
   /**
    * The node supports rumor bundles, partial Status packets, fingerprints, multi-block data requests and replies, and

@@ -1,7 +1,7 @@
 // The configurable protocol parameters. Flags, network files and docs/reference/settings.md are all derived from
 // `SETTING_DEFINITIONS`. See limits.ts for the limits that users cannot change.
 
-import { invalidSetting, SIGNATURES_REMOVED } from './errors.js';
+import { invalidSetting } from './errors.js';
 import { LIMITS } from './limits.js';
 
 /**
@@ -629,7 +629,6 @@ export function checkSettings(changes: UncheckedSettings): Partial<Settings> {
   const checked: Record<string, SettingValue> = {};
   for (const [name, given] of Object.entries(changes)) {
     if (given === undefined) continue;
-    if (name === 'signatures') throw invalidSetting(SIGNATURES_REMOVED);
     if (!Object.hasOwn(SETTING_DEFINITIONS, name))
       throw invalidSetting(`unknown setting "${name}"; valid settings: ${SETTING_NAMES.join(', ')}`);
     const definition = SETTING_DEFINITIONS[name as SettingName];

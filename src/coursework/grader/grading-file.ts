@@ -9,7 +9,7 @@ import { type Incremental, runToCompletion } from '../../testbed/scenario/topolo
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { parseNetworkFile, readNetwork } from '../../testbed/scenario/yaml/network-file.js';
 import { profile } from '../../testbed/scenario/yaml/parts/names.js';
-import { checked, type Field, keyOf, listOf, record } from '../../testbed/scenario/yaml/shape/compounds.js';
+import { checked, type Field, listOf, record } from '../../testbed/scenario/yaml/shape/compounds.js';
 import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
 import type { ParseContext, TextFile, YamlSchema } from '../../testbed/scenario/yaml/shape/shape.js';
 import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
@@ -464,12 +464,6 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
   return { ...graded, maxPoints: parsed.maxPoints ?? sumPoints(graded) };
 }
 
-/** Keys that earlier versions accepted, each with what to write instead. */
-const REMOVED_KEYS: ReadonlyMap<string, string> = new Map([
-  ['required', 'to deduct points for a requirement, write, for example, "requirements: { G12: 5 }"'],
-  ['penalizeSharedFailures', 'delete the key, because a grade no longer depends on other submissions'],
-]);
-
 /**
  * Parses and validates a grading file.
  *
@@ -491,10 +485,6 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
     );
     return undefined;
   }
-  const removed = contents.items.filter((pair) => REMOVED_KEYS.has(keyOf(pair)));
-  for (const pair of removed)
-    context.addProblem(pair, `the key "${keyOf(pair)}" was removed; ${REMOVED_KEYS.get(keyOf(pair))}`);
-  if (removed.length > 0) return undefined;
   const read = gradingFileSchema.read(contents, context);
   if (read === undefined) return undefined;
   for (const { where, message } of findProblems(read)) context.addProblemOf(where, message);

@@ -53,7 +53,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     nextIds,
     entries,
     origins,
-    peers: peerStore.peersOf('learnt').map(peerOf),
+    peers: peerStore.peersOf('discovered').map(peerOf),
     members: peerStore.members,
     nextOwnId: progress?.nextOwnId,
     lastOwnOrigin: store.metadata.get(LAST_OWN_ORIGIN_KEY),

@@ -24,8 +24,8 @@ const MIN_RECORDED_ID_ADVANCE = 256;
 /** Minimum increase in an origin's publication time that is saved to the log, as a fraction of `originExpiry`. */
 const MIN_RECORDED_AGE_FRACTION = 1 / 16;
 
-/** These values are part of the on-disk log format, which is why `learnt` keeps its British spelling. */
-type PeerKind = 'configured' | 'learnt';
+/** These values are part of the on-disk log format. */
+type PeerKind = 'configured' | 'discovered';
 
 type PeerNames = Pick<StorageHost, 'nameOf' | 'hostnames'>;
 
@@ -71,8 +71,7 @@ export class PeerStore {
 
   /** The stored addresses of cluster members. */
   get members(): readonly RejoinAddress[] {
-    const stored = JSON.parse(this.store.metadata.get(MEMBERS_KEY) ?? '[]') as (RejoinAddress | string)[];
-    return stored.map((each) => (typeof each === 'string' ? { address: each } : each));
+    return JSON.parse(this.store.metadata.get(MEMBERS_KEY) ?? '[]') as RejoinAddress[];
   }
 
   /**
@@ -132,7 +131,7 @@ export class PeerStore {
         !node.peers.isLinked(peer) &&
         (heardAt !== undefined || this.peers.has(address))
       )
-        known.set(address, 'learnt');
+        known.set(address, 'discovered');
     }
     return known;
   }
@@ -159,26 +158,16 @@ export class PeerStore {
     const isRecent = isSame && nextId - stored.nextId < minAdvance && publishedAt - stored.publishedAt <= minAdvanceMs;
     if (isRecent && stored.isRemoved === isRemoved) return;
     this.origins.set(name, known);
-    const optional = ['', '', publishedAt, Number(isRemoved)];
+    const optional = [publishedAt, Number(isRemoved)];
     while (optional.length > 0 && !optional.at(-1)) optional.pop();
     this.store.setMetadata(ORIGIN_PREFIX + name, JSON.stringify([nextId, known.nextHop, ...optional]));
   }
 }
 
-/**
- * A `StoredOrigin` as it is written to the log. Trailing empty fields are omitted. The two unused fields keep the layout
- * of existing logs, in which they may have values.
- */
-type OriginRecord = [
-  nextId: number,
-  nextHop: string,
-  unused1?: string,
-  unused2?: string,
-  at?: number,
-  removed?: number,
-];
+/** A `StoredOrigin` as it is written to the log. Optional fields at the end are omitted if they are 0. */
+type OriginRecord = [nextId: number, nextHop: string, publishedAt?: number, removed?: number];
 
 function parseOrigin(value: string, forgetPeers: boolean): StoredOrigin {
-  const [nextId, nextHop, , , publishedAt = 0, removed = 0] = JSON.parse(value) as OriginRecord;
+  const [nextId, nextHop, publishedAt = 0, removed = 0] = JSON.parse(value) as OriginRecord;
   return { nextId, nextHop: forgetPeers ? '' : nextHop, publishedAt, isRemoved: removed === 1 };
 }

@@ -13,7 +13,7 @@ import { strategyFactoryFromFunction } from '../../core/dissemination/custom-str
 import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
-import { invalidRequest, SIGNATURES_REMOVED } from '../../core/protocol/errors.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { validateName } from '../../core/protocol/node-name.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -144,8 +144,6 @@ function checkOptions(options: UdpNodeOptions) {
     onDiagnostic,
     directories,
   } = options;
-  // Ignoring the option would let a caller believe that messages are signed.
-  if ('signing' in options && options.signing !== undefined) throw invalidRequest(SIGNATURES_REMOVED);
   if (strategy === undefined)
     validateStrategySettings(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
   const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);

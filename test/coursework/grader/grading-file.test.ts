@@ -117,14 +117,6 @@ describe('parseGradingFile', () => {
     ['conformance options', 'conformance: { points: 4, only: G }', [expect.stringMatching(/takes no points/)]],
     ['a requirement with 0 points', 'requirements: { O8: 0 }', [expect.stringContaining('under "waive"')]],
     [
-      'removed keys',
-      'required: [G12]\npenalizeSharedFailures: true',
-      [
-        expect.stringMatching(/^1: the key "required" was removed; .*"requirements: /),
-        expect.stringMatching(/^2: the key "penalizeSharedFailures" was removed; delete/),
-      ],
-    ],
-    [
       'network timeouts that are too short for the profile',
       `profile: 2019\n${GRADED}`,
       ['2: this network\'s timeouts are too short for 2019 nodes; add "profile: 2019" to the network'],

@@ -1,11 +1,9 @@
 // Tests which state a node with persistent storage preserves across a restart.
 
-import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
-import { restoreBackup } from '../../../src/node/storage/log/backup.js';
 import { compactLog } from '../../../src/node/storage/log/compact-log.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
@@ -50,27 +48,6 @@ test('a restarted node keeps its log ID (incarnation) and continues its log', as
   await publish(second, 'three');
   expect(second.info.incarnation).toBe(first.info.incarnation);
   expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
-});
-
-// An earlier build wrote the fixture with -sign. It contains Ann's and Bob's keys, two messages that share a signature,
-// and 5,000 route rumor IDs that Ann skipped without receiving the rumors.
-test('a node restores a backup with signed messages, serves them to a new peer and continues its IDs', async () => {
-  const backup = join(directory, 'backup');
-  cpSync(new URL('../../fixtures/signed-log.segment', import.meta.url), join(backup, 'log/00000001.segment'));
-  writeFileSync(join(backup, 'sign-key.pem'), 'unused');
-  const sums = execFileSync('sha256sum', ['log/00000001.segment', 'sign-key.pem'], { cwd: backup });
-  writeFileSync(join(backup, 'SHA256SUMS'), sums);
-  await restoreBackup(backup, join(directory, 'data'), false);
-  const ann = await start();
-  await publish(ann, 'new');
-  const carol = await startBob({ name: 'Carol', peers: [ann.info.gossipAddress] });
-  await waitForMessages(carol, 5);
-  const expected = ['Ann 1 own', 'Ann 2 new', 'Bob 1 one', 'Bob 2 two', 'Bob 5003 three'];
-  expect(
-    messagesOf(carol)
-      .map((line) => line.replace(/^\d+ /, ''))
-      .sort(),
-  ).toEqual(expected);
 });
 
 test('WatchRumors resumes from a token that was issued before a restart', async () => {

@@ -394,7 +394,7 @@ export interface StatusPacket {
    *
    * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
-   * - 0x4: retired. Nodes do not set this bit and ignore it.
+   * - 0x4: reserved. Nodes do not set this bit and ignore it.
    * - 0x8 (routes): name exchange, receipts and route repair.
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
    * - 0x20 (history): history starts.

@@ -4,7 +4,7 @@
 // atomically, and stores only the name, the metahash and the position in the list. The size of a file and the chunks
 // that are present are derived from the block store at startup, so an entry never claims a chunk that a crash has lost.
 //
-// Earlier versions stored blocks without a list. Their files are recovered from the blocks under generated names.
+// If the list is missing, the files are recovered from the blocks under generated names.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';

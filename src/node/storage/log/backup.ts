@@ -16,11 +16,8 @@ import { listSegments, segmentName } from './segment.js';
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const CHECKSUM_FILE = 'SHA256SUMS';
-/**
- * Matches the files of a backup: the log segments and any TLS files in the data directory. Backups from earlier builds
- * can also list `sign-key.pem`, which is unused but must not prevent a restore.
- */
-const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
+/** Matches the files of a backup: the log segments and any TLS files in the data directory. */
+const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.segment|tls\/\w[\w.-]*)$/;
 
 /**
  * Copies a data directory to the new directory `backup`. If the copy fails, removes the partial backup and throws the

@@ -292,7 +292,7 @@ export class LogState {
     if (kind === RecordKind.message) {
       const { record } = this;
       record.open(body, this.setMetadata);
-      if (!record.isUncounted) reader.onMessage(record, this.add(record));
+      reader.onMessage(record, this.add(record));
     } else if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
   }
@@ -332,8 +332,8 @@ export function* salvageLog(
 }
 
 /**
- * The `dataLossReason` that is recorded after damaged ranges have been removed from a log. Existing logs contain this
- * exact string, so it must not change.
+ * The `dataLossReason` that is recorded after damaged ranges have been removed from a log. The string is part of the
+ * on-disk format, so it must not change.
  */
 export const DAMAGE_SKIPPED_REASON = 'parts of the log were damaged and left out';
 

@@ -271,14 +271,6 @@ export class MessageRecord implements EntrySummary {
     return this;
   }
 
-  /**
-   * Whether the record is a private or simple message whose text field is present but empty. Only earlier versions wrote
-   * such records. They did not count them in the positions of later segments, so a reader must skip them.
-   */
-  get isUncounted(): boolean {
-    return (this.kind === 'private' || this.kind === 'simple') && this.payload !== NO_PAYLOAD && this.size === 0;
-  }
-
   get topic(): string {
     return this.attributes.topic;
   }

@@ -12,7 +12,6 @@ import type { Scenario } from '../scenario.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { readNetwork } from './network-file.js';
 import { network } from './parts/network.js';
-import { SIGNATURES_KEY_REMOVED } from './shape/compounds.js';
 import type { ParseContext } from './shape/shape.js';
 import { readYamlFile } from './yaml-file.js';
 
@@ -176,7 +175,6 @@ const KEYS = Object.keys(network.schema['properties'] as object);
  */
 export function findOverrideKeyPath(name: string): readonly string[] {
   const [first, ...rest] = name.split('.') as [string, ...string[]];
-  if (/^(settings\.)?signatures$/.test(name)) throw invalidRequest(SIGNATURES_KEY_REMOVED);
   if (KEYS.includes(first)) return [first, ...rest];
   if ((FAULT_NAMES as readonly string[]).includes(first)) return ['links', first, ...rest];
   if ((SETTING_NAMES as readonly string[]).includes(first)) return ['settings', first, ...rest];

@@ -144,11 +144,6 @@ describe('network file validation', () => {
     ],
     ['duplicate node names', 'nodes: [ann, ann]\ntopology: line', '1: duplicate node name "ann"; names must be unique'],
     [
-      'the removed signatures setting',
-      'nodes: [ann, bob]\ntopology: line\nsettings: {signatures: 1}',
-      '3: message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to --cluster-key',
-    ],
-    [
       'an unknown node in a fault',
       `${SMALL}timeline:\n  - {at: 1 s, loss: 10%, on: bop}`,
       '7: unknown node "bop"; available nodes: ann, bob, eve',

@@ -76,12 +76,7 @@ function isNull(node: Node): boolean {
   return isScalar(node) && node.value === null;
 }
 
-/** The error message for the removed `signatures` setting. */
-export const SIGNATURES_KEY_REMOVED =
-  'message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to --cluster-key';
-
 export function unknownKeyMessage(name: string, names: readonly string[], title: string): string {
-  if (name === 'signatures') return SIGNATURES_KEY_REMOVED;
   // The client libraries call a crash `kill`.
   const near = name === 'kill' && names.includes('crash') ? 'crash' : suggestSpelling(name, names);
   return `unknown key "${abbreviate(name)}" in ${title}; ${near === undefined ? `valid keys: ${names.join(', ')}` : `did you mean "${near}"?`}`;
