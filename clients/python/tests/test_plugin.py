@@ -4,6 +4,16 @@ from __future__ import annotations
 
 import pytest
 
+from peerster.testing import StartNode, describe_failure
+
+
+def test_failure_report_includes_the_output_of_the_last_call(peerster_node: StartNode) -> None:
+    node = peerster_node()
+    for number in range(200):  # The output and the response travel separately, so a single call rarely shows a race.
+        node.send(f"message {number}")
+        [(_, output)] = describe_failure(node)
+        assert output.endswith(f"CLIENT MESSAGE message {number}")
+
 
 def test_failed_test_reports_node_output_and_stops_its_nodes(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import subprocess
@@ -13,7 +14,9 @@ import threading
 from collections import deque
 from collections.abc import Mapping, Sequence
 from functools import cached_property
+from io import BufferedReader
 from pathlib import Path
+from typing import cast
 
 import grpc
 
@@ -21,6 +24,8 @@ from peerster._credentials import Credentials, credentials_for_program
 from peerster.errors import PeersterError
 from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
 
+# Exceeds the capacity of a pipe, so that one read empties the pipe.
+_MAX_CHUNK_BYTES = 1 << 17
 _MAX_OUTPUT_LINES = 200
 _DRAIN_TIMEOUT_SECONDS = 2.0
 """Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
@@ -89,6 +94,8 @@ class Process:
         self._directory = os.path.abspath(directory or ".")
         self._env = {**(default_env or {}), **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
         self._output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)
+        # The reader holds this lock from reading a chunk until it has stored the chunk's lines.
+        self._chunk_stored = threading.Condition()
         self.respawn(command)
 
     def __repr__(self) -> str:
@@ -97,7 +104,10 @@ class Process:
     @property
     def output(self) -> list[str]:
         """The last 200 lines of standard output and standard error, including lines from before a restart."""
-        return list(self._output)
+        with self._chunk_stored:
+            if _has_unread_bytes(self._pipe):
+                self._chunk_stored.wait(_DRAIN_TIMEOUT_SECONDS)
+            return list(self._output)
 
     @property
     def pid(self) -> int:
@@ -120,15 +130,14 @@ class Process:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             cwd=self._directory,
-            encoding="utf-8",
-            errors="replace",  # A decoding error would stop the reader and block the program.
             start_new_session=True,
             creationflags=CREATION_FLAGS,
             env=self._env,
         )
+        self._pipe = cast(BufferedReader, self._child.stdout)
         self._is_ready = False
         self._ready_or_exited = threading.Event()
-        self._reader = threading.Thread(target=self._read, args=(self._child, self._ready_or_exited), daemon=True)
+        self._reader = threading.Thread(target=self._read, args=(self._pipe, self._ready_or_exited), daemon=True)
         self._reader.start()
 
     def wait_until_ready(self, timeout: float = 20.0) -> dict[str, str]:
@@ -178,14 +187,40 @@ class Process:
         if self._child.stdin is not None:
             self._child.stdin.close()
 
-    def _read(self, child: subprocess.Popen[str], ready_or_exited: threading.Event) -> None:
-        assert child.stdout is not None
-        with child.stdout as output:
-            for line in output:
-                if not ready_or_exited.is_set() and line.startswith(_READY_PREFIX):
-                    self.ready_message = json.loads(line)
-                    self._is_ready = True
-                    ready_or_exited.set()
+    def _read(self, pipe: BufferedReader, ready_or_exited: threading.Event) -> None:
+        partial_line = b""
+        while not pipe.closed:
+            _wait_until_readable(pipe)
+            with self._chunk_stored:
+                if chunk := pipe.read1(_MAX_CHUNK_BYTES):
+                    *lines, partial_line = (partial_line + chunk).split(b"\n")
                 else:
-                    self._output.append(line.rstrip("\n"))
+                    lines = [partial_line] if partial_line else []
+                    pipe.close()
+                for line in lines:
+                    # A decoding error would stop the reader and block the program.
+                    self._store(line.decode(errors="replace").rstrip("\r"), ready_or_exited)
+                self._chunk_stored.notify_all()
         ready_or_exited.set()
+
+    def _store(self, line: str, ready_or_exited: threading.Event) -> None:
+        if not ready_or_exited.is_set() and line.startswith(_READY_PREFIX):
+            self.ready_message = json.loads(line)
+            self._is_ready = True
+            ready_or_exited.set()
+        else:
+            self._output.append(line)
+
+
+def _has_unread_bytes(pipe: BufferedReader, timeout_ms: int | None = 0) -> bool:
+    """Returns whether a read would not block. Always returns False on Windows, which cannot poll a pipe."""
+    if sys.platform == "win32" or pipe.closed:
+        return False
+    poller = select.poll()
+    poller.register(pipe, select.POLLIN)
+    return bool(poller.poll(timeout_ms))
+
+
+def _wait_until_readable(pipe: BufferedReader) -> None:
+    if not _has_unread_bytes(pipe, timeout_ms=None):
+        pipe.peek(1)

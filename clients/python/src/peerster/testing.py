@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol, TypedDict
 
@@ -97,11 +98,12 @@ def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
         converged, the missing rumors. If the target is unreachable, a section describes the error.
     """
     try:
-        return (
-            _network_sections(target)
-            if isinstance(target, Network)
-            else _process_sections(target, f"node {target.name}")
-        )
+        if isinstance(target, Network):
+            return _network_sections(target)
+        # A node writes its output after it has responded to a call, but before it handles the next call.
+        with suppress(PeersterError):
+            target.info()
+        return _process_sections(target, f"node {target.name}")
     except PeersterError as error:
         unavailable = (f"peerster {target.address}", f"no further diagnostics are available: {error}")
         return [*_process_sections(target, target.address), unavailable]
