@@ -180,7 +180,9 @@ def test_tls_watch_resumes_after_disconnects_and_fails_on_an_untrusted_server(se
 
 
 def test_watch_resumes_after_a_silent_connection_loss(servers: Servers, monkeypatch: pytest.MonkeyPatch) -> None:
-    quick = [(key, 100 if value == 30_000 else value) for key, value in TLS_OPTIONS]
+    short = {"grpc.keepalive_time_ms": 1_000, "grpc.keepalive_timeout_ms": 3_000, "grpc.http2.ping_timeout_ms": 3_000}
+    assert short.keys() <= dict(TLS_OPTIONS).keys()
+    quick = [(key, short.get(key, value)) for key, value in TLS_OPTIONS]
     monkeypatch.setattr("peerster.sync._grpc.TLS_OPTIONS", quick)
     node, directory = servers.alice, servers.directory
     proxy = Proxy(node.address)
