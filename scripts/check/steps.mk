@@ -89,8 +89,10 @@ VITEST = $(TEST_ENV) npx vitest run $(if $(EXTENDED),,--tags-filter='not extende
 test-in-process: dev-packages
 	$(VITEST) --project=in-process --tags-filter='not slow'
 
+# Vitest must load a file to find its tags, so the step passes only the files that mention the tag. The summary reports a
+# slow test in any other file as skipped.
 test-slow: dev-packages
-	$(VITEST) --project=in-process --tags-filter=slow
+	$(VITEST) --project=in-process --tags-filter=slow $$(grep -rlw --include='*.test.ts' slow test)
 
 test-smoke test-e2e test-tutorials test-web: test-%: dev-build
 	$(VITEST) --project=$*

@@ -99,7 +99,7 @@ test('the retry of a batch that a crash cut short reports the first missing mess
   expect(await textsAt(client)).toEqual(['before', ...numbered(3)]);
 });
 
-test('a batch that fills the disk is published once, and later batches are rejected', async () => {
+test('a batch that fills the disk is published once, and later batches are rejected', { tags: ['slow'] }, async () => {
   const { client } = await start({ directories: { data: newDirectory() } });
   await client.sendMessage({ text: 'before' });
   const disk = new FillingDisk(1);

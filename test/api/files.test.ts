@@ -59,7 +59,9 @@ async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
 const resultOf = (responses: readonly DownloadFileResponse[]) => responses.at(-1)?.event;
 
 describe('file RPCs', () => {
-  test('a node still serves a downloaded file after the saved copy is deleted and the source node is gone', async () => {
+  test('a node still serves a downloaded file after the saved copy is deleted and the source node is gone', {
+    tags: ['slow'],
+  }, async () => {
     const [ann, bob] = await startPair();
     const bytes = seededBytes(2 * MiB + 1);
     put('film', bytes);

@@ -130,7 +130,7 @@ test('the server closes a connection that has been idle for ten minutes', async 
   }
 });
 
-test('the server refuses calls on a connection with too many unread responses', async () => {
+test('the server refuses calls on a connection with too many unread responses', { tags: ['slow'] }, async () => {
   const { server, control } = await startTestServer();
   for (let id = 1; id <= 200; id++) control.accept('bob', 'x'.repeat(8_000));
   const session = connectHttp2(`http://${server.address}`, { settings: { initialWindowSize: 0 } });

@@ -339,7 +339,9 @@ describe('peerster client', () => {
     },
   );
 
-  test('peerster client exits with status 0 if the node is unreachable, or with status 1 if -strict is set', async () => {
+  test('peerster client exits with status 0 if the node is unreachable, or with status 1 if -strict is set', {
+    tags: ['slow'],
+  }, async () => {
     const statuses = [
       (await run('client', '-msg=x', '-UIPort=1')).status,
       (await run('client', '-msg=x', '-UIPort=1', '-strict')).status,

@@ -244,6 +244,7 @@ function findValidAction(kind: keyof typeof ACTION_KINDS) {
 
 test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
   'the action %s produces the same run whether it is specified in a network file, through the API or on the command line',
+  { tags: ['slow'] },
   async (kind) => {
     const action = findValidAction(kind);
     const timeline = [...BASE.timeline, { at: ACTION_TIME_MS, action }];

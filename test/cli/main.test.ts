@@ -182,7 +182,7 @@ describe('peerster', () => {
     ]);
   });
 
-  test('a Go-style flag on the command line overrides its environment variable', async () => {
+  test('a Go-style flag on the command line overrides its environment variable', { tags: ['slow'] }, async () => {
     const io = new FakeIo({ PEERSTER_UI_PORT: '1', PEERSTER_STRICT: 'maybe' });
     await main(['client', '-strict=false', '-msg=x', '-UIPort=2'], io);
     expect(io.stderr).toContain('cannot reach a node at 127.0.0.1:2;');

@@ -34,7 +34,7 @@ interface StrategyJson {
 }
 
 describe('peerster network run --compare', () => {
-  test('--compare prints the strategies side by side and marks the best value', async () => {
+  test('--compare prints the strategies side by side and marks the best value', { tags: ['slow'] }, async () => {
     const { status, io } = await run(file('both.yaml', NETWORK), '--compare', 'tree,mongering', '--runs', '2');
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^both: 16 nodes, regular:4, emulated, 2 runs per strategy with the same seeds\n/);

@@ -96,7 +96,7 @@ describe('custom metrics', () => {
     );
   });
 
-  test('the local engine reports custom metrics', async () => {
+  test('the local engine reports custom metrics', { tags: ['slow'] }, async () => {
     const { io } = await run('network', 'run', file, '--engine', 'local');
     // A busy machine may end the run before the second value is recorded.
     expect(io.stdout).toMatch(/^estimate +[23] /m);

@@ -109,7 +109,9 @@ test('render accepts a network file whose node list does not exist yet', async (
   expect((await render('podman', attached, '--output-dir', join(directory, 'attached'))).status).toBe(0);
 });
 
-test('the generated forward.sh script keeps running while the cluster is unreachable and exits once the Kubernetes Service is deleted', async () => {
+test('the generated forward.sh script keeps running while the cluster is unreachable and exits once the Kubernetes Service is deleted', {
+  tags: ['slow'],
+}, async () => {
   const lab = join(directory, 'forwarded');
   await render('kubernetes', file, '--output-dir', lab);
   // A fake kubectl that first fails to connect, then finds the Service, and finally finds nothing.

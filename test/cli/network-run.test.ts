@@ -17,7 +17,9 @@ assert: [inOrder, noneLost, {delivered: {within: 5 s}}]
 `;
 
 describe('peerster network run', () => {
-  test('network run prints the metrics with their lower bounds and exits with status 0 if all assertions pass', async () => {
+  test('network run prints the metrics with their lower bounds and exits with status 0 if all assertions pass', {
+    tags: ['slow'],
+  }, async () => {
     const path = file('kept.yaml', PASSING_NETWORK);
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
@@ -261,7 +263,9 @@ describe('peerster network run', () => {
     expect(xml).toMatch(/<failure message="measured: [\d.]+%/);
   });
 
-  test('a run on the local engine checks the protocol requirements, reports the results in every format and captures packets', async () => {
+  test('a run on the local engine checks the protocol requirements, reports the results in every format and captures packets', {
+    tags: ['slow'],
+  }, async () => {
     const real = `${PASSING_NETWORK}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
     const [junit, html, pcap] = ['real.xml', 'real.html', 'captures'].map((name) => join(directory, name)) as [
       string,

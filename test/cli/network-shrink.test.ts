@@ -43,7 +43,7 @@ describe('peerster network shrink', () => {
     expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
-  test('shrink produces the minimal reproduction shown in docs/guides/debug-runs.md', async () => {
+  test('shrink produces the minimal reproduction shown in docs/guides/debug-runs.md', { tags: ['slow'] }, async () => {
     const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8').split(
       '## Shrink a failure to a minimal reproduction',
     )[1] as string;

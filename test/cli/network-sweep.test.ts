@@ -245,7 +245,9 @@ test('sweep --until requires at least 32 runs per parameter combination and allo
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('sweep --until stops at the same point regardless of the number of jobs and shards', async () => {
+test('sweep --until stops at the same point regardless of the number of jobs and shards', {
+  tags: ['slow'],
+}, async () => {
   const flags = [
     file,
     '--vary',

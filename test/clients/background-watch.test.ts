@@ -25,7 +25,9 @@ async function openCluster() {
   return network;
 }
 
-test('a loop neither fails nor advances the clock if its message is filtered out, blocked or explicitly awaited', async () => {
+test('a loop neither fails nor advances the clock if its message is filtered out, blocked or explicitly awaited', {
+  tags: ['slow'],
+}, async () => {
   const network = await openCluster();
   const [n1, n2, n3] = [network.node('n1'), network.node('n2'), network.node('n3')];
   const cut = await network.partition(['n3']);

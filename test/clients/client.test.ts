@@ -29,7 +29,10 @@ import { startTestServer } from '../testbed/server/test-server.js';
 const LINE = { shape: { $case: 'topology', value: { name: 'line', nodes: 2 } } } as const;
 const CLOSED = { name: 'PeersterError', reason: 'CLIENT_CLOSED' };
 
-test('closing a client fails pending and later calls with CLIENT_CLOSED', async () => {
+test('closing a client fails pending and later calls with CLIENT_CLOSED', {
+  tags: ['slow'],
+  timeout: 8_000,
+}, async () => {
   const { address, networks } = await startTestServer();
   // Use real sockets, because in virtual time the pending calls would time out immediately.
   await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
@@ -42,7 +45,7 @@ test('closing a client fails pending and later calls with CLIENT_CLOSED', async 
   await Promise.all(waits);
   await expect(node.info()).rejects.toMatchObject(CLOSED);
   await node.close();
-}, 8_000); // The test timeout must be under 10 s, because at that point a keepalive ping would end the calls anyway.
+}); // The test timeout must be under 10 s, because at that point a keepalive ping would end the calls anyway.
 
 test('isUnreachable returns true for the error from a call to a closed port', async () => {
   const [port] = await freePorts(1);

@@ -27,7 +27,7 @@ test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED, createOnServer],
   ['emulated without a server', NetworkEngine.NETWORK_ENGINE_EMULATED, openNetwork],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL, createOnServer],
-])('the client completes the reference sequence of API calls: %s', async (_, engine, open) => {
+])('the client completes the reference sequence of API calls: %s', { tags: ['slow'] }, async (_, engine, open) => {
   const settings = { antiEntropy: 1_000, searchTimeout: 3_000 };
   const network = await open({ engine, seed: 7, topology: 'line', nodes: 5, settings, maxOutputLines: 2_000 });
   try {

@@ -138,7 +138,7 @@ describe('settings', () => {
   });
 });
 
-test('utf8Length returns the length of a string in UTF-8 bytes', () => {
+test('utf8Length returns the length of a string in UTF-8 bytes', { tags: ['slow'] }, () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => utf8Length(text) === new TextEncoder().encode(text).length),
   );

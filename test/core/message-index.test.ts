@@ -10,7 +10,9 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 );
 
-test('MessageIndex behaves like a sorted map when messages are added in any order and evicted', () => {
+test('MessageIndex behaves like a sorted map when messages are added in any order and evicted', {
+  tags: ['slow'],
+}, () => {
   fc.assert(
     fc.property(steps, (all) => {
       const [index, model] = [new MessageIndex(), new Map<number, number>()];

@@ -106,7 +106,9 @@ describe('a neighbor without extensions', () => {
     }
   });
 
-  test('a neighbor receives new messages even if its version vector does not fit in a Status packet', () => {
+  test('a neighbor receives new messages even if its version vector does not fit in a Status packet', {
+    tags: ['slow'],
+  }, () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 } });
     const [leaf, known] = [star.leaves[0] as NodeHarness, rumorsFromOrigins(3_000, 'x', ' with a longer name')];
     star.hub
@@ -155,7 +157,9 @@ test('a node examines only a few origins at a time when a neighbor is behind on 
   expect(countCalls('sentAt', () => void star.run(200))).toBeLessThan(20_000);
 });
 
-test('processing Status packets from 100 different ports costs less than twice as much as processing them from one port', () => {
+test('processing Status packets from 100 different ports costs less than twice as much as processing them from one port', {
+  tags: ['slow'],
+}, () => {
   const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(
     SOURCE,
     ...rumorsFromOrigins(16_000),

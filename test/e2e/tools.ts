@@ -5,6 +5,10 @@ import { ROOT } from '../architecture/sources.js';
 const CACHE = `${ROOT}.cache`;
 
 const GRPCURL = 'v1.9.4';
+/** Go flags that compile grpcurl's dependencies faster, without optimization and debug information. */
+export const GRPCURL_GOFLAGS = ['github.com', 'google.golang.org']
+  .map((host) => `'-gcflags=${host}/...=-N -l -dwarf=false'`)
+  .join(' ');
 
 /** Returns the path of the grpcurl on the PATH, or undefined if there is none. */
 export function findInstalledGrpcurl(): string | undefined {
@@ -18,7 +22,10 @@ export function ensureGrpcurl(): string {
   const GOBIN = `${CACHE}/grpcurl-${GRPCURL}`;
   const path = `${GOBIN}/grpcurl`;
   if (!existsSync(path))
-    run('go', ['install', `github.com/fullstorydev/grpcurl/cmd/grpcurl@${GRPCURL}`], { GOBIN, GOFLAGS: '' });
+    run('go', ['install', `github.com/fullstorydev/grpcurl/cmd/grpcurl@${GRPCURL}`], {
+      GOBIN,
+      GOFLAGS: GRPCURL_GOFLAGS,
+    });
   return path;
 }
 

@@ -92,7 +92,7 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
     expect(duration).toBeLessThan(300);
   });
 
-  test('ends promptly and without a failure if all nodes stop at once', () => {
+  test('ends promptly and without a failure if all nodes stop at once', { tags: ['slow'] }, () => {
     for (const seed of seeds(2)) {
       const { network, nodes } = start(setup, setup === 'membership' ? 20 : 4, { seed });
       for (const node of nodes) publish(node, 10);
@@ -249,7 +249,9 @@ test('a graceful stop ends before drainTimeout if a responsive neighbor takes no
   expect(duration).toBeLessThan(6_000);
 });
 
-test('removing most members of an emulated cluster at once loses none of their messages', async () => {
+test('removing most members of an emulated cluster at once loses none of their messages', {
+  tags: ['slow'],
+}, async () => {
   for (const seed of seeds(2)) {
     const { network } = new EmulatedCluster({ seed, nodes: 20 });
     network.runUntil(() => false, 10_000);

@@ -30,7 +30,9 @@ function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, q
 }
 
 describe('push-pull', () => {
-  test('push-pull gossip reaches all n nodes within one round of the predicted log3(n) + log2(ln n) rounds', async () => {
+  test('push-pull gossip reaches all n nodes within one round of the predicted log3(n) + log2(ln n) rounds', {
+    tags: ['slow'],
+  }, async () => {
     const { residue, last } = meansOf(await loadExampleStrategy('push-pull.ts'), 100, 5, 3);
     expect(residue).toBe(0);
     expect(Math.abs(last - pushPullRounds(100))).toBeLessThan(1);
@@ -151,7 +153,9 @@ describe('HyParView', () => {
 });
 
 describe('the peer sampling service', () => {
-  test('peer sampling with swapping has the in-degree variance of a random graph, and the variance is much higher without swapping or healing', async () => {
+  test('peer sampling with swapping has the in-degree variance of a random graph, and the variance is much higher without swapping or healing', {
+    tags: ['slow'],
+  }, async () => {
     const [swapper, neither] = await Promise.all(
       [15, 0].map((swapper) => runExample('peer-sampling.yaml', 'nodes=200', 'end=30s', `.swapper=${swapper}`)),
     );
@@ -161,7 +165,9 @@ describe('the peer sampling service', () => {
     expect(neither?.measures['in_degree']?.variance).toBeGreaterThan(3 * ofRandomGraph);
   });
 
-  test('colluding attackers reduce the mean in-degree of honest peer sampling nodes by about a quarter', async () => {
+  test('colluding attackers reduce the mean in-degree of honest peer sampling nodes by about a quarter', {
+    tags: ['slow'],
+  }, async () => {
     const liars =
       'overrides=[{ nodes: ["*5"], strategy: { module: ../strategies/peer-sampling.ts, parameters: { liar: true } } }]';
     const { measures } = await runExample('peer-sampling.yaml', 'nodes=200', 'end=30s', liars);

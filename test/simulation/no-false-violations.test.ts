@@ -5,7 +5,9 @@ import { runCheckedStorm } from '../testbed/checker/traffic/storm.js';
 
 const SEEDS = seeds(4);
 
-test(`TrafficChecker reports no violations by correct nodes under packet loss, bursts, partitions and restarts (${SEEDS.length} seeds)`, () => {
+test(`TrafficChecker reports no violations by correct nodes under packet loss, bursts, partitions and restarts (${SEEDS.length} seeds)`, {
+  tags: ['slow'],
+}, () => {
   const checked = new Set<string>();
   for (const seed of SEEDS) {
     const { violations } = runCheckedStorm(seed);

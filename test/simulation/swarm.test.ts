@@ -25,7 +25,9 @@ function formatCounterexample(seed: number, { features, report }: SwarmResult, h
 }
 
 describe('a cluster with a random subset of all features and faults', () => {
-  test('keeps its delivery guarantees, reports no healthy member as failed, and converges', async () => {
+  test('keeps its delivery guarantees, reports no healthy member as failed, and converges', {
+    tags: ['slow'],
+  }, async () => {
     const counterexamples: string[] = [];
     const exercised = new Set<string>();
     for (const seed of SEEDS) {
@@ -41,7 +43,7 @@ describe('a cluster with a random subset of all features and faults', () => {
     expect(required.filter((name) => !exercised.has(name))).toEqual([]);
   });
 
-  test('sends the same encrypted datagrams for the same seed', async () => {
+  test('sends the same encrypted datagrams for the same seed', { tags: ['slow'] }, async () => {
     const [first, second] = [await simulateSwarm(ENCRYPTED_SEED), await simulateSwarm(ENCRYPTED_SEED)];
     expect(first.features).toContain('encryption');
     expect([second.digest, second.report.timeline]).toEqual([first.digest, first.report.timeline]);

@@ -45,6 +45,7 @@ describe('tree strategy', () => {
 
   test.each(seeds(1))(
     'the 95th percentile of delivery time is at most 1.2 s when a fifth of the datagrams are lost (seed %i)',
+    { tags: ['slow'] },
     (seed) => {
       const times = simulateSmallNetwork(seed, { loss: 0.2, messages: 600 }).messages.map(({ ms }) => ms);
       expect(quantile(times, 0.95), replayHint(seed)).toBeLessThanOrEqual(1_200);

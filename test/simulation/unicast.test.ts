@@ -6,7 +6,9 @@ import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario
 const SEEDS = seeds(3);
 
 describe('routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts', () => {
-  test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, () => {
+  test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, {
+    tags: ['slow'],
+  }, () => {
     const messages = { sent: 0, arrived: 0 };
     for (const seed of SEEDS) {
       const outcome = runUnicastScenario(seed);
@@ -18,7 +20,9 @@ describe('routing, private messages and searches under packet loss, duplication,
     expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 2 ? messages.sent / 10 : 0);
   });
 
-  test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', () => {
+  test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', {
+    tags: ['slow'],
+  }, () => {
     // The third seed produces the fewest packets.
     const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
     expect(digestOf(seed, true), replayHint(seed)).toBe(digestOf(seed, false));

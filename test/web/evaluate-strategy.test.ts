@@ -15,7 +15,9 @@ const flood: StrategyFactory = (node) => ({
   },
 });
 
-test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redundant packet', async () => {
+test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redundant packet', {
+  tags: ['slow'],
+}, async () => {
   const toOne: StrategyFactory = (node) => ({
     onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!),
   });

@@ -16,6 +16,8 @@ import pytest
 from peerster import Network, Node
 from peerster.testing import StartNetwork
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[3]
 EXAMPLE = ROOT / "examples/counter"
 PAGE = (ROOT / "docs/getting-started/test-an-application.md").read_text(encoding="utf-8")

@@ -12,6 +12,8 @@ import pytest
 
 from peerster import EngineName
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[3]
 GRADER = ROOT / "examples/grader.py"
 GO_NODE = ROOT / "test/fixtures/go-node"

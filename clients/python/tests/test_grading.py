@@ -13,6 +13,8 @@ import peerster
 from peerster import Engine, ExternalProgram, Network, Outcome, PeersterError, RunResult, aio, faults
 from peerster.testing import StartNetwork
 
+pytestmark = pytest.mark.slow
+
 
 def test_timeout_in_the_scenario_counts_as_a_failure() -> None:
     def scenario(network: Network) -> list[str]:

@@ -7,7 +7,11 @@ from shutil import copytree, ignore_patterns
 from subprocess import run
 from zipfile import ZipFile
 
+import pytest
+
 import peerster
+
+pytestmark = pytest.mark.slow
 
 PACKAGE = Path(__file__).parents[1]
 REPOSITORY = PACKAGE.parents[1]

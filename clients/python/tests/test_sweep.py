@@ -10,7 +10,8 @@ import pytest
 import peerster
 from peerster import PeersterError
 
-pytestmark = pytest.mark.xdist_group("sweep")  # Importing pandas takes seconds, so only one worker does it.
+# Importing pandas takes seconds, so only one worker does it.
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("sweep")]
 
 NETWORK = """
 nodes: 5

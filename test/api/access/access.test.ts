@@ -30,22 +30,26 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
   ['sharing a file by path', 'ShareFile', (client) => client.shareFile(sharePathRequests('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
-])('%s is allowed only for callers with a sufficient scope', async (action, method, call, allowed) => {
-  const { server, directory } = await startSecureServer();
-  for (const scope of ['read', 'write', 'admin'] as const) {
-    const response = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
-    const error = await response.then(
-      () => undefined,
-      () => callError(response),
-    );
-    expect([scope, error?.code !== Status.PERMISSION_DENIED]).toEqual([scope, allowed.includes(scope)]);
-    if (allowed.includes(scope)) continue;
-    expect(error).toMatchObject({ reason: 'MISSING_SCOPE', metadata: { scope } });
-    expect(error?.message).toBe(
-      `${scope === 'read' ? method : action} requires the ${error?.metadata['requiredScope']} scope, but the caller has the ${scope} scope`,
-    );
-  }
-});
+])(
+  '%s is allowed only for callers with a sufficient scope',
+  { tags: ['slow'] },
+  async (action, method, call, allowed) => {
+    const { server, directory } = await startSecureServer();
+    for (const scope of ['read', 'write', 'admin'] as const) {
+      const response = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
+      const error = await response.then(
+        () => undefined,
+        () => callError(response),
+      );
+      expect([scope, error?.code !== Status.PERMISSION_DENIED]).toEqual([scope, allowed.includes(scope)]);
+      if (allowed.includes(scope)) continue;
+      expect(error).toMatchObject({ reason: 'MISSING_SCOPE', metadata: { scope } });
+      expect(error?.message).toBe(
+        `${scope === 'read' ? method : action} requires the ${error?.metadata['requiredScope']} scope, but the caller has the ${scope} scope`,
+      );
+    }
+  },
+);
 
 test('a caller cannot raise its scope with the peerster-scope header', async () => {
   const { server, directory } = await startSecureServer();
@@ -136,7 +140,7 @@ test('a bearer token grants its configured scope, with or without TLS', async ()
   );
 });
 
-test('a watch fails with UNAUTHENTICATED when its token is revoked', async () => {
+test('a watch fails with UNAUTHENTICATED when its token is revoked', { tags: ['slow'] }, async () => {
   const tokenFile = makeTokenFile('read of-bob\nof-alice');
   const { server } = await startTestServer(new FakeControl(), { tokenFile });
   const [bob, alice] = ['of-bob', 'of-alice'].map((token) =>

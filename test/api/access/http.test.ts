@@ -119,7 +119,7 @@ test('a stale token does not override a valid certificate, and the higher of two
   ]);
 });
 
-test('open HTTP calls fail with UNAUTHENTICATED when their token is revoked', async () => {
+test('open HTTP calls fail with UNAUTHENTICATED when their token is revoked', { tags: ['slow'] }, async () => {
   const tokenFile = makeTokenFile('of-alice\nof-bob');
   const control = new FakeControl();
   control.files.shareBytes = async (_, pieces) => {

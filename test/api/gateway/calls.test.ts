@@ -125,7 +125,7 @@ test.each([
   expect(internalErrors).toEqual([]);
 });
 
-test('AwaitRumors reports the missing rumors before the Connect timeout expires', async () => {
+test('AwaitRumors reports the missing rumors before the Connect timeout expires', { tags: ['slow'] }, async () => {
   const { web } = await startWebServer();
   const answer = await call(
     web.url,

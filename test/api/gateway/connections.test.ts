@@ -184,7 +184,7 @@ test('the web server responds with 408 and closes the connection when a request 
   expect(await text(socket)).toMatch(/^HTTP\/1.1 408 [^]*timed out after 0.5 s waiting for the rest of the request/);
 });
 
-test('the idle timeout does not affect a slow but steady upload or a slow response', async () => {
+test('the idle timeout does not affect a slow but steady upload or a slow response', { tags: ['slow'] }, async () => {
   const socket = await connectTo((request, response) => {
     void text(request).then((body) => setTimeout(() => response.end(`got ${body}`), 2 * IDLE_TIMEOUT_MS));
   });

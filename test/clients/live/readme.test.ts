@@ -6,7 +6,7 @@ import { afterAll, describe, test } from 'vitest';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcess } from '../../e2e/test-processes.js';
-import { ensureGrpcurl, findInstalledGrpcurl } from '../../e2e/tools.js';
+import { ensureGrpcurl, findInstalledGrpcurl, GRPCURL_GOFLAGS } from '../../e2e/tools.js';
 import { PROGRAM } from '../../support/build.js';
 import { requires } from '../../support/requires.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -85,7 +85,7 @@ describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
     );
     const cleanup = `trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
     const commands = joinBlocks(section, 'sh').replace(/^GOBIN=.*$/m, (install) =>
-      findInstalledGrpcurl() === undefined ? install : '',
+      findInstalledGrpcurl() === undefined ? `GOFLAGS="${GRPCURL_GOFLAGS}" ${install}` : '',
     );
     const { status, stdout, output } = await runShell(ROOT, `${cleanup}\n${commands}`);
     const responses = stdout.slice(stdout.search(/^\{$/m)); // Skips the output of the installation.

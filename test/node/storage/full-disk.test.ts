@@ -6,7 +6,9 @@ import { FillingDisk } from './blobs/filling-disk.js';
 
 const textsAt = async (client: NodeClient) => (await client.listMessages({})).messages.map(({ text }) => text);
 
-test('a node with a full disk keeps serving reads and receiving rumors, and resumes writing when space is freed', async () => {
+test('a node with a full disk keeps serving reads and receiving rumors, and resumes writing when space is freed', {
+  tags: ['slow'],
+}, async () => {
   const reports: string[] = [];
   const settings = { antiEntropy: 100, idRecoveryTimeout: 20 };
   const { control, client: bob } = await startTestServer(await startUdpNode('Bob', { settings }));

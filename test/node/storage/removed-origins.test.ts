@@ -25,7 +25,7 @@ test('an evicted origin stays evicted after a restart, and continues after anoth
   expect([...ann.messages.values()]).toEqual(['rumor Bob 1 x', 'rumor Bob 2 y']);
 });
 
-test('the state on disk stays bounded while origins come and go', () => {
+test('the state on disk stays bounded while origins come and go', { tags: ['slow'] }, () => {
   const disk = new TestLogDisk();
   const capacity = 32;
   for (let run = 0; run < 10; run++) {

@@ -292,7 +292,9 @@ test('a node recovers messages lost to log damage from its neighbors, including 
   expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');
 });
 
-test('the stored addresses of members keep their age across restarts, and expire while the node is stopped', async () => {
+test('the stored addresses of members keep their age across restarts, and expire while the node is stopped', {
+  tags: ['slow'],
+}, async () => {
   const bob = await startBob({ cluster: 'test' });
   const address = bob.info.gossipAddress;
   const startMember = (lostAddressExpiry: number) => start({ cluster: 'test', settings: { lostAddressExpiry } });

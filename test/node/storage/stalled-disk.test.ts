@@ -28,16 +28,20 @@ describe('a node with a stalled disk', () => {
   test.each([
     [{}, 16 * MIB],
     [{ maxLogBytes: 8 * MIB }, 2 * MIB],
-  ])('stops accepting rumors at the limit for unsaved bytes, and resumes after the write (%j)', (settings, limit) => {
-    const ann = open(settings);
-    receive(ann, limit / LARGE.length + 50, LARGE);
-    expect(ann.storage.unsavedBytes).toBeGreaterThan(limit);
-    expect(ann.storage.unsavedBytes).toBeLessThan(limit + 2 * LARGE.length);
-    const nextId = ann.node.node.nextId('Bob');
-    ann.save();
-    receive(ann, 1, LARGE);
-    expect(ann.node.node.nextId('Bob')).toBe(nextId + 1);
-  });
+  ])(
+    'stops accepting rumors at the limit for unsaved bytes, and resumes after the write (%j)',
+    { tags: ['slow'] },
+    (settings, limit) => {
+      const ann = open(settings);
+      receive(ann, limit / LARGE.length + 50, LARGE);
+      expect(ann.storage.unsavedBytes).toBeGreaterThan(limit);
+      expect(ann.storage.unsavedBytes).toBeLessThan(limit + 2 * LARGE.length);
+      const nextId = ann.node.node.nextId('Bob');
+      ann.save();
+      receive(ann, 1, LARGE);
+      expect(ann.node.node.nextId('Bob')).toBe(nextId + 1);
+    },
+  );
 
   test('keeps unsaved entries beyond the capacity of its log, and evicts them once they are saved', () => {
     const ann = open({ maxLogEntries: 10 });

@@ -281,7 +281,9 @@ async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 65_536) yield bytes.subarray(at, at + 65_536);
 }
 
-test('a 5-byte datagram from an unvalidated peer triggers only one small reply in 100 anti-entropy periods', async () => {
+test('a 5-byte datagram from an unvalidated peer triggers only one small reply in 100 anti-entropy periods', {
+  tags: ['slow'],
+}, async () => {
   const node = await startUdpNode('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
   for (let at = 0; at < 250; at++) node.command((core) => core.publish('x'.repeat(1_000)));
   const socket = createSocket('udp4');

@@ -21,7 +21,9 @@ describe('congestion control', () => {
     });
   }
 
-  test('a fast link with a delay of 50 ms carries at least 20,000 small messages per second', async () => {
+  test('a fast link with a delay of 50 ms carries at least 20,000 small messages per second', {
+    tags: ['slow'],
+  }, async () => {
     const transfer: Transfer = { kind: 'burst', messageBytes: 100, megabitsPerSecond: 1_000, delayMs: 50 };
     const { messages, elapsedMs } = await measureTransfer(transfer, 25);
     expect((1_000 * messages) / elapsedMs).toBeGreaterThanOrEqual(20_000);
@@ -41,7 +43,7 @@ describe('congestion control', () => {
     expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
   });
 
-  test('a stream recovers its speed after the path has become much longer', async () => {
+  test('a stream recovers its speed after the path has become much longer', { tags: ['slow'] }, async () => {
     const fault: LinkRule = (_from, _to, _bytes, now) => (now > 1_000 ? 120 : PASS);
     const result = await measureTransfer({ ...JOINER, fault }, 5_000);
     expect(result.elapsedMs).toBeLessThanOrEqual(4 * result.idealMs);
@@ -62,6 +64,7 @@ describe('congestion control', () => {
 
   test.each(seeds(1))(
     'a stream resends little more than the datagrams that are lost at a rate of 1 in 20 (seed %i)',
+    { tags: ['slow'] },
     async (seed) => {
       const random = new Random(seed);
       const result = await measureTransfer({ ...JOINER, fault: () => (random.below(20) === 0 ? DROP : PASS) });
@@ -96,7 +99,7 @@ describe('congestion control', () => {
     expect(result.elapsedMs).toBeLessThanOrEqual(result.idealMs + 5_000);
   });
 
-  test.each(['burst', 'joiner'] as const)('rumor mongering streams a %s too', async (kind) => {
+  test.each(['burst', 'joiner'] as const)('rumor mongering streams a %s too', { tags: ['slow'] }, async (kind) => {
     const result = await measureTransfer({ ...JOINER, kind, strategy: 'mongering' });
     expect(result.byteRatio).toBeLessThanOrEqual(1.5);
     expect(result.elapsedMs).toBeLessThanOrEqual(2 * result.idealMs);

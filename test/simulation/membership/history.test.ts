@@ -35,17 +35,21 @@ function historyOf({ network }: EmulatedCluster, node: number): { gaps: string[]
 }
 
 describe('a joiner whose neighbors have discarded history', () => {
-  test.each([false, true])('fetches it from the only member that retains it (encrypted: %s)', async (isEncrypted) => {
-    for (const seed of seeds(3)) {
-      const cluster = await publishHistory(seed, [1_000], isEncrypted);
-      const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
-      cluster.run(10_000);
-      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: [], messages: MESSAGES });
-      expect(cluster.failureReportsSince(0), replayHint(seed)).toEqual([]);
-    }
-  });
+  test.each([false, true])(
+    'fetches it from the only member that retains it (encrypted: %s)',
+    { tags: ['slow'] },
+    async (isEncrypted) => {
+      for (const seed of seeds(3)) {
+        const cluster = await publishHistory(seed, [1_000], isEncrypted);
+        const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
+        cluster.run(10_000);
+        expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: [], messages: MESSAGES });
+        expect(cluster.failureReportsSince(0), replayHint(seed)).toEqual([]);
+      }
+    },
+  );
 
-  test('skips only what no member retains', async () => {
+  test('skips only what no member retains', { tags: ['slow'] }, async () => {
     for (const seed of seeds(3)) {
       const cluster = await publishHistory(seed, [20, 40, 30]);
       const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
@@ -54,7 +58,7 @@ describe('a joiner whose neighbors have discarded history', () => {
     }
   });
 
-  test('skips without a timeout if all members answer, and makes none of them a peer', async () => {
+  test('skips without a timeout if all members answer, and makes none of them a peer', { tags: ['slow'] }, async () => {
     for (const seed of seeds(3)) {
       const cluster = await publishHistory(seed, []);
       const joiner = await addMember(cluster, { maxLogEntries: 1_000 });

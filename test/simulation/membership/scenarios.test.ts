@@ -19,7 +19,7 @@ const SAMPLES: readonly Sample[] = [
 ];
 
 describe('a self-organizing cluster', () => {
-  test.each(SAMPLES)('%s', async (_behavior, name, isEncrypted, size) => {
+  test.each(SAMPLES)('%s', { tags: ['slow'] }, async (_behavior, name, isEncrypted, size) => {
     for (const seed of seeds(1)) {
       const { failures } = await runScenario(name, seed, isEncrypted, { nodes: 16, messages: 50, ...size });
       expect(failures, replayHint(seed)).toEqual([]);

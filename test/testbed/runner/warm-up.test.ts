@@ -19,9 +19,13 @@ end: 1 s`;
   return (await runner.run()).report;
 }
 
-test.each([60, 10_000])('every node greets each of its peers in a network of %i nodes', async (nodes) => {
-  expect((await runRing(nodes)).warmUpTraffic?.packets).toBe(nodes * 2);
-});
+test.each([60, 10_000])(
+  'every node greets each of its peers in a network of %i nodes',
+  { tags: ['slow'] },
+  async (nodes) => {
+    expect((await runRing(nodes)).warmUpTraffic?.packets).toBe(nodes * 2);
+  },
+);
 
 test('reports count the greetings as warm-up traffic', async () => {
   const report = await runRing(60);

@@ -216,7 +216,9 @@ async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Pro
   return texts;
 }
 
-test('an unresponsive node does not block a watch of all nodes, and its later messages are delivered', async () => {
+test('an unresponsive node does not block a watch of all nodes, and its later messages are delivered', {
+  tags: ['slow'],
+}, async () => {
   const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   await node('n3').sendMessage({ text: 'old' });
   await networks.awaitConverged({});

@@ -122,6 +122,7 @@ describe('Explain for private messages', () => {
 
 test.each(ENGINES)(
   'Explain follows downloads and private messages on the %s engine',
+  { tags: ['slow'], timeout: 60_000 },
   async (_, engine) => {
     const { networks, dropFrom, send, explain, share, download } = await startLine({
       engine,
@@ -145,7 +146,6 @@ test.each(ENGINES)(
       { status: DeliveryStatus.DELIVERY_STATUS_LINK_FAILURE, path: ['n1', 'n2'] },
     ]);
   },
-  60_000,
 );
 
 test('the error of a download reports where the replies were lost', async () => {

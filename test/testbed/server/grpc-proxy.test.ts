@@ -67,7 +67,9 @@ test('HTTP calls and file transfers reach a remote node and preserve its error d
   expect(internalErrors).toEqual([]);
 });
 
-test('the proxy forwards deadlines, so a remote node reports missing rumors before the deadline', async () => {
+test('the proxy forwards deadlines, so a remote node reports missing rumors before the deadline', {
+  tags: ['slow'],
+}, async () => {
   const { address } = await startRemoteNodes();
   const raw = new Client(address, credentials.createInsecure());
   const metadata = new RawMetadata();

@@ -273,7 +273,9 @@ function delayed(min: number, max: number) {
 /** A node count large enough that other calls arrive while the network is still being created. */
 const LARGE_NODE_COUNT = 60_000;
 
-test('the server handles other calls while creating a large network, and DeleteNetwork cancels the creation', async () => {
+test('the server handles other calls while creating a large network, and DeleteNetwork cancels the creation', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestServer();
   const creating = callError(networks.createNetwork(networkRequest('regular:4', LARGE_NODE_COUNT, { name: 'large' })));
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
@@ -294,7 +296,7 @@ test('the server handles other calls while creating a large network, and DeleteN
   await networks.createNetwork(networkRequest('ring', 3, { name: 'large' }));
 });
 
-test('canceling CreateNetwork aborts the creation of the network', async () => {
+test('canceling CreateNetwork aborts the creation of the network', { tags: ['slow'] }, async () => {
   const { networks } = await startTestServer();
   const caller = new AbortController();
   const creating = networks

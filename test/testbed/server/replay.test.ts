@@ -95,19 +95,23 @@ async function expectReplayMatches(networks: TestServer['networks'], failure = '
   expect((await networks.getReplay({})).replay).toEqual(replay);
 }
 
-test.each(seeds(12))('replaying random commands reproduces the same run (seed %i)', async (seed) => {
-  onTestFailed(() => console.error(replayHint(seed)));
-  const [server, random] = [await startTestServer(), new Random(seed)];
-  const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
-  await server.networks.createNetwork({
-    shape: { $case: 'networkFile', value: file },
-    seed: BigInt(seed),
-    digest: true,
-  });
-  for (let count = 0; count < 50; count++) await command(server, random);
-  expect((await server.networks.getReplay({})).replay?.actions.length).toBeGreaterThan(2);
-  await expectReplayMatches(server.networks, (await server.networks.getNetwork({})).network?.failure);
-});
+test.each(seeds(12))(
+  'replaying random commands reproduces the same run (seed %i)',
+  { tags: ['slow'] },
+  async (seed) => {
+    onTestFailed(() => console.error(replayHint(seed)));
+    const [server, random] = [await startTestServer(), new Random(seed)];
+    const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
+    await server.networks.createNetwork({
+      shape: { $case: 'networkFile', value: file },
+      seed: BigInt(seed),
+      digest: true,
+    });
+    for (let count = 0; count < 50; count++) await command(server, random);
+    expect((await server.networks.getReplay({})).replay?.actions.length).toBeGreaterThan(2);
+    await expectReplayMatches(server.networks, (await server.networks.getNetwork({})).network?.failure);
+  },
+);
 
 test('faults from AddFaults, timelines and the network file get distinct IDs and replay identically', async () => {
   const { networks } = await startTestServer();

@@ -75,7 +75,9 @@ function countInOrder(ids: ReadonlySet<number>): number {
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 
-test("a strategy that requires in-order delivery receives a publisher's rumors only up to the first lost rumor", async () => {
+test("a strategy that requires in-order delivery receives a publisher's rumors only up to the first lost rumor", {
+  tags: ['slow'],
+}, async () => {
   const { report, given, logs, others } = await runStream(write('in-order.ts', FLOOD));
   const expected = sum(others.map(countInOrder));
   expect([report.order, report.deliveries, given, sum(logs)]).toEqual([
@@ -86,7 +88,9 @@ test("a strategy that requires in-order delivery receives a publisher's rumors o
   ]);
 });
 
-test('a strategy that accepts rumors in any order receives each arriving rumor exactly once, even after a gap in the IDs', async () => {
+test('a strategy that accepts rumors in any order receives each arriving rumor exactly once, even after a gap in the IDs', {
+  tags: ['slow'],
+}, async () => {
   const { report, given, logs, others, missing, obstacles } = await runStream(
     write('any-order.ts', `export const order = 'any';${FLOOD}`),
   );

@@ -65,7 +65,9 @@ describe('custom strategies', () => {
     expect(report.traffic.find(({ kind }) => kind === 'rumor')?.packets).toBeLessThanOrEqual(2 * 12 - 11);
   });
 
-  test('a custom strategy on real sockets is checked against the general protocol requirements but not those specific to rumor mongering', async () => {
+  test('a custom strategy on real sockets is checked against the general protocol requirements but not those specific to rumor mongering', {
+    tags: ['slow'],
+  }, async () => {
     const { result } = await run(FLOOD, {
       engine: 'local',
       settings: { antiEntropy: 200 },
@@ -78,6 +80,7 @@ describe('custom strategies', () => {
 
   test.each(['emulated', 'local'] as const)(
     'a custom strategy can exchange addresses, connect and disconnect on the %s engine',
+    { tags: ['slow'] },
     async (engine) => {
       const { report } = await run(write('meet.ts', MEET), { engine, end: { kind: 'at', ms: 5_000 }, workload: [] });
       expect(report.customMetrics).toMatchObject({

@@ -178,28 +178,32 @@ test('the lesson about a lying node ends when the user selects the node that alt
   expect(driver.runner.isFinished).toBe(true);
 });
 
-test.for([1, 2, 3, 4])('the lesson on failure detection can be completed with seed %i', async (seed) => {
-  const driver = await LessonDriver.start(LESSONS[5] as Lesson, seed);
-  const { model } = driver;
-  const findings = () =>
-    describeAgreement(measureAgreement(model), (node) => model.nodes.nameOf(node)).map(({ text }) => text);
-  expect(model.changes.links.size).toBe(0);
-  await driver.advanceUntil('What will happen if the seed crashes?');
-  expect(findings()).toEqual(['All 12 nodes list each other as alive']);
-  await driver.answer('The cluster falls apart');
-  expect(findings()).toEqual(['0 of 11 nodes have noticed that n1 failed']);
-  await driver.advanceUntil('Your answer: The cluster falls apart. Every node noticed');
-  expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
-  await driver.answer('It is paused');
-  await driver.advanceUntil('What will happen when it resumes?');
-  expect(findings()[0]).toBe('All 10 nodes have marked n7 (paused) as failed');
-  await driver.advance(10_000); // The user takes a while to answer.
-  await driver.answer('It stays failed');
-  expect(driver.runner.isFinished).toBe(false);
-  await driver.advanceUntil('n7 is back without a restart');
-  expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
+test.for([1, 2, 3, 4])(
+  'the lesson on failure detection can be completed with seed %i',
+  { tags: ['slow'] },
+  async (seed) => {
+    const driver = await LessonDriver.start(LESSONS[5] as Lesson, seed);
+    const { model } = driver;
+    const findings = () =>
+      describeAgreement(measureAgreement(model), (node) => model.nodes.nameOf(node)).map(({ text }) => text);
+    expect(model.changes.links.size).toBe(0);
+    await driver.advanceUntil('What will happen if the seed crashes?');
+    expect(findings()).toEqual(['All 12 nodes list each other as alive']);
+    await driver.answer('The cluster falls apart');
+    expect(findings()).toEqual(['0 of 11 nodes have noticed that n1 failed']);
+    await driver.advanceUntil('Your answer: The cluster falls apart. Every node noticed');
+    expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
+    await driver.answer('It is paused');
+    await driver.advanceUntil('What will happen when it resumes?');
+    expect(findings()[0]).toBe('All 10 nodes have marked n7 (paused) as failed');
+    await driver.advance(10_000); // The user takes a while to answer.
+    await driver.answer('It stays failed');
+    expect(driver.runner.isFinished).toBe(false);
+    await driver.advanceUntil('n7 is back without a restart');
+    expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
 
-  const reloaded = new LessonRunner(driver.runner.lesson, driver);
-  reloaded.update();
-  expect(reloaded.isFinished).toBe(true);
-});
+    const reloaded = new LessonRunner(driver.runner.lesson, driver);
+    reloaded.update();
+    expect(reloaded.isFinished).toBe(true);
+  },
+);

@@ -77,7 +77,9 @@ async function fillAt(fullAt: number): Promise<boolean> {
   return wasFull;
 }
 
-test('a block store keeps every accepted file when the disk fills up at any write, and recovers when space is freed', async () => {
+test('a block store keeps every accepted file when the disk fills up at any write, and recovers when space is freed', {
+  tags: ['slow'],
+}, async () => {
   let fullAt = 1;
   while (await fillAt(fullAt)) fullAt++;
   expect(fullAt).toBeGreaterThan(8);

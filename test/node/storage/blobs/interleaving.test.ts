@@ -43,7 +43,11 @@ function runWorkload(...args: readonly string[]): Promise<string> {
 }
 
 describe.each(['persistent', 'temporary'])('a node with a %s block store', { timeout: TEST_TIMEOUT_MS }, (mode) => {
-  test.each(seeds(2))('keeps its files intact under concurrent file operations, and stops (seed %i)', async (seed) => {
-    expect(await runWorkload(String(seed), newDirectory(), mode), replayHint(seed)).toBe('passed\n');
-  });
+  test.each(seeds(2))(
+    'keeps its files intact under concurrent file operations, and stops (seed %i)',
+    { tags: ['slow'] },
+    async (seed) => {
+      expect(await runWorkload(String(seed), newDirectory(), mode), replayHint(seed)).toBe('passed\n');
+    },
+  );
 });

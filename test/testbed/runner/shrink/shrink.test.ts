@@ -55,7 +55,9 @@ const neverForwards = (event: ProgramEvent): ProgramResponse => ({
 });
 
 describe('shrink', () => {
-  test('shrink reduces a failure caused by a long partition to two nodes, one fault and one message', async () => {
+  test('shrink reduces a failure caused by a long partition to two nodes, one fault and one message', {
+    tags: ['slow'],
+  }, async () => {
     const smallest = await smallestOf(`
 timeline:
   - {at: 500 ms, crash: n9}
@@ -329,14 +331,18 @@ describe('expandGeneratedEvents', () => {
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',
     'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
-  ])('expandGeneratedEvents produces a scenario with the same run digest as the original: %s', async (shape) => {
-    const scenario = read(`${shape}${SHARED}`);
-    const explicit = await expandGeneratedEvents(scenario, { seed: 7, invariants: false });
-    expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
-    expect(explicit.workload.every(({ from, messages }) => from.length === 1 && messages === 1)).toBe(true);
-    const again = read(formatNetworkFile(explicit));
-    expect(await digestOf(again, 7)).toBe(await digestOf(scenario, 7));
-  });
+  ])(
+    'expandGeneratedEvents produces a scenario with the same run digest as the original: %s',
+    { tags: ['slow'] },
+    async (shape) => {
+      const scenario = read(`${shape}${SHARED}`);
+      const explicit = await expandGeneratedEvents(scenario, { seed: 7, invariants: false });
+      expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
+      expect(explicit.workload.every(({ from, messages }) => from.length === 1 && messages === 1)).toBe(true);
+      const again = read(formatNetworkFile(explicit));
+      expect(await digestOf(again, 7)).toBe(await digestOf(scenario, 7));
+    },
+  );
 });
 
 test('sizeOf counts the links of a generated topology and the messages that each sender publishes', () => {

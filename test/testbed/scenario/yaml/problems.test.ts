@@ -309,7 +309,7 @@ describe('resource limits for untrusted input', () => {
       'nodes: 2\nmobility: {range: 1, until: 1000 h, step: 1 h, move: {randomWaypoint: {width: 1, height: 1, speed: 1000000}}}',
       /^2: the path of n1 has more than 1000000 waypoints/,
     ],
-  ])('parseNetworkFile rejects a file with %s', (_what, text, problem) => {
+  ])('parseNetworkFile rejects a file with %s', { tags: ['slow'] }, (_what, text, problem) => {
     expect(problemsOf(text)[0]).toMatch(problem);
   });
 
