@@ -92,7 +92,8 @@ ifeq ($(CHECK),)
 else
 	$(call require-one-of,CHECK,$(CHECKS))
 	@export PEERSTER_DEFAULT_SEED=$${PEERSTER_DEFAULT_SEED:-$$(node -p 'String(crypto.randomInt(1, 1e9))')}; \
-		echo "Seed of this run: PEERSTER_DEFAULT_SEED=$$PEERSTER_DEFAULT_SEED"; $(MAKE) verify-$(CHECK)
+		$(if $(filter --seed --seed=%,$(ARGS)),,echo "Default seed: PEERSTER_DEFAULT_SEED=$$PEERSTER_DEFAULT_SEED";) \
+		$(MAKE) verify-$(CHECK)
 endif
 
 .PHONY: release

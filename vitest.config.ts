@@ -39,7 +39,7 @@ export default defineConfig({
     // By default, Vitest leaves one core idle, which is half of a two-core machine.
     maxWorkers: '100%',
     tags: [
-      { name: 'slow', description: 'An in-process test that takes seconds. `make test-all` runs it.' },
+      { name: 'slow', description: 'An in-process test that takes a second or more. `make test-all` runs it.' },
       { name: 'extended', description: 'A costly variant. `make verify CHECK=extended` runs it.', timeout: 900_000 },
     ],
     coverage: {

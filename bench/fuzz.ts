@@ -27,7 +27,7 @@ import { openUdpSocket } from './harness/udp-socket.js';
 /** Number of datagrams in a full run, which is enough to fill the log and every other bounded data structure. */
 const FULL_RUN_DATAGRAMS = 10_000_000;
 const DATAGRAMS = Number(process.argv[2] ?? FULL_RUN_DATAGRAMS);
-const SEED = Number(process.argv[3] ?? Date.now() % 2 ** 32);
+const SEED = Number(process.argv[3] ?? process.env['PEERSTER_DEFAULT_SEED'] ?? Date.now() % 2 ** 32);
 const NAMES = ['a', 'b', 'c'];
 /** Number of messages that each node publishes at startup. It is higher than any rumor ID that the fuzzer forges. */
 const INITIAL_MESSAGES = 1_100;

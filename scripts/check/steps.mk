@@ -24,13 +24,16 @@ $(MAKE) --keep-going $(2) $(patsubst %,$(REPORTS)/%.passed,$(filter-out $(SKIPPE
 node scripts/check/summary.mjs $(SKIPPED:%=--skipped=%) $(3:%=--ignore-tag=%) $(REPORTS) $(1)
 endef
 
-$(EXTENDED_STEPS:%=$(REPORTS)/%.passed): $(REPORTS)/%.passed: %
+$(EXTENDED_STEPS:%=$(REPORTS)/%.passed): $(REPORTS)/%.passed: announce-% %
 	@touch $@
+
+announce-%:
+	@printf '\n==> make %s\n' $*
 
 # Static checks
 
 check-format: dev-packages
-	npm run --silent lint:format
+	npm run --silent lint:format || { echo 'Run "make format" to fix the formatting.'; exit 1; }
 
 # With --type-check, the linter also reports type errors.
 check-types: dev-packages
@@ -102,7 +105,7 @@ test-web-delayed: dev-build
 	PEERSTER_LATE=1 $(VITEST) --project=web --tags-filter='not extended'
 
 PYTEST = $(TEST_ENV) $(VENV)/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup \
-	--peerster-seed=$(PEERSTER_DEFAULT_SEED) --junit-xml=$(REPORTS)/$@.xml
+	--junit-xml=$(REPORTS)/$@.xml
 
 test-python: dev-build venv
 	$(PYTEST) -m 'not slow and not extended'

@@ -30,6 +30,8 @@ const skipped = [...new Map(results.map((result) => [result.name, result])).valu
 );
 
 console.log();
+if (values['ignore-tag'])
+  console.log(`This suite omits the ${values['ignore-tag'].join(' and ')} tests, which Vitest lists as skipped.`);
 for (const reason of new Set(skipped.map((result) => result.reason))) {
   const names = skipped.filter((result) => result.reason === reason).map(({ name }) => name);
   console.log(`SKIP  ${reason}`);
@@ -40,7 +42,8 @@ for (const language of findMissingLanguages()) console.log(checkTool(language));
 const forbiddenSkips = process.env.CI ? skipped.splice(0).length : 0;
 if (forbiddenSkips > 0) console.log('Skipped tests count as failures because CI is set.');
 for (const { name } of failed) console.log(`FAIL  ${name}`);
-if (failed.length > 0) console.log(`The tests ran with PEERSTER_DEFAULT_SEED=${process.env.PEERSTER_DEFAULT_SEED}.`);
+if (failed.some(({ name }) => !name.startsWith('make ')))
+  console.log(`The tests ran with PEERSTER_DEFAULT_SEED=${process.env.PEERSTER_DEFAULT_SEED}.`);
 
 const failures = failed.length + forbiddenSkips;
 const totals = `${passed.length} passed, ${failures} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`;

@@ -1,3 +1,8 @@
+/** First seed of a check. `make verify` draws PEERSTER_DEFAULT_SEED at random. */
+export const FIRST_SEED = Number(
+  requirePositiveInteger('PEERSTER_DEFAULT_SEED', process.env['PEERSTER_DEFAULT_SEED'] || '1'),
+);
+
 /**
  * Returns `value` if it is a positive integer. Otherwise prints a usage error and exits with status 2.
  *

@@ -6,6 +6,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { FIRST_SEED } from '../lib/arguments.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = `${root}.cache/determinism`;
@@ -42,7 +43,7 @@ const { outputFiles } = await build({
 });
 const runSeedsScript = `(async () => {
   const lines = [];
-  for (let seed = 1; seed <= ${seeds}; seed++) {
+  for (let seed = ${FIRST_SEED}; seed < ${FIRST_SEED + seeds}; seed++) {
     const { digest, failures } = await peerster.storm(seed);
     lines.push('run ' + seed + ' ' + digest + ' ' + (failures[0] ?? ''));
   }

@@ -10,7 +10,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { FIRST_SEED, requirePositiveInteger } from '../lib/arguments.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -59,7 +59,10 @@ async function runUnderLoad(load) {
   const stop = startLoad(load);
   const startedAt = performance.now();
   try {
-    const seeds = Array.from({ length: concurrency + 1 }, (_, at) => 1 + Math.floor((at * runs) / concurrency));
+    const seeds = Array.from(
+      { length: concurrency + 1 },
+      (_, at) => FIRST_SEED + Math.floor((at * runs) / concurrency),
+    );
     const results = await Promise.all(seeds.slice(1).map((end, at) => runSeeds(load, seeds[at], end - seeds[at])));
     return { seconds: (performance.now() - startedAt) / 1_000, runs: results.flat() };
   } finally {

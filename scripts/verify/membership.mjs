@@ -10,7 +10,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { build } from 'esbuild';
-import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
+import { FIRST_SEED, requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 
 /** @typedef {import('../../test/simulation/membership/scenarios.js').ScenarioName} ScenarioName */
 /** @typedef {import('../../test/simulation/membership/scenarios.js').ScenarioResult} ScenarioResult */
@@ -55,7 +55,7 @@ const groups = names.flatMap((name) =>
   })),
 );
 const queue = groups.flatMap((group) => {
-  const seeds = Array.from({ length: Math.min(maxSeeds, SCENARIOS[group.name].seeds) }, (_, at) => at + 1);
+  const seeds = Array.from({ length: Math.min(maxSeeds, SCENARIOS[group.name].seeds) }, (_, at) => FIRST_SEED + at);
   return (onlySeed === undefined ? seeds : [onlySeed]).map((seed) => ({ group, seed }));
 });
 const total = queue.length;

@@ -1,16 +1,15 @@
 // Runs five real nodes in a cluster while they are killed and their disks are wiped. See test/soak/soak.ts.
 //
 //   node scripts/verify/soak.mjs [--minutes=30] [--seed=N]
-import { randomInt } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
-import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { FIRST_SEED, requirePositiveInteger } from '../lib/arguments.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '30' }, seed: { type: 'string' } } });
 const minutes = Number(requirePositiveInteger('--minutes', values.minutes));
-const seed = Number(requirePositiveInteger('--seed', values.seed ?? String(randomInt(1, 2 ** 31))));
+const seed = Number(requirePositiveInteger('--seed', values.seed ?? String(FIRST_SEED)));
 
 const outfile = `${root}.cache/soak.mjs`;
 await build({

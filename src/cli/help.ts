@@ -94,7 +94,8 @@ Environment variables:
   PEERSTER_TLS      directory that contains the client's TLS certificates
 
 Every option can also be set with an environment variable, for example
-PEERSTER_NETWORK_UP_NODES. Each command's help lists the variables commonly used
+PEERSTER_NETWORK_UP_NODES. The variables of node and client omit the command, as
+in PEERSTER_UI_PORT. Each command's help lists the variables commonly used
 in deployments. Options override variables, and empty variables are ignored.
 For a list option such as --public-url, separate the values with commas. For a
 repeatable option such as --set, the variable holds a single value, except

@@ -147,3 +147,11 @@ func TestEventuallyFailsTestOnTimeout(t *testing.T) {
 		t.Fatalf("got %d calls and failure %q", calls, failed.message)
 	}
 }
+
+func TestEnvironmentSetsDefaultSeed(t *testing.T) {
+	t.Setenv("PEERSTER_DEFAULT_SEED", "777")
+	setFlag(t, "peerster.seed", "0")
+	if got := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2)).Seed(); got != 777 {
+		t.Errorf("got seed %d, want 777", got)
+	}
+}

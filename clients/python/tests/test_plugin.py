@@ -200,3 +200,9 @@ def test_asyncio_fixtures_start_report_and_stop_nodes_and_networks(pytester: pyt
     for line in ["CLIENT MESSAGE from a node", "*recent output of n1*", "CLIENT MESSAGE from a network"]:
         result.stdout.fnmatch_lines([line])  # The order of the sections depends on startup timing.
     result.assert_outcomes(failed=1, passed=1)
+
+
+def test_environment_sets_the_default_seed(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "777")
+    pytester.runpytest_inprocess().stdout.fnmatch_lines(["peerster: *, seed 777"])
+    pytester.runpytest_inprocess("--peerster-seed=7").stdout.fnmatch_lines(["peerster: *, seed 7"])

@@ -10,6 +10,7 @@ when a fixture is used.
 
 from __future__ import annotations
 
+import os
 import random
 from collections.abc import Callable, Generator, Sequence
 from contextlib import ExitStack
@@ -49,7 +50,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--peerster-seed",
         type=int,
         metavar="N",
-        help="seed for networks (default: the network file's seed, or a random seed per run)",
+        help="seed for networks (default: the network file's seed, $PEERSTER_DEFAULT_SEED, or a random seed per run)",
     )
 
 
@@ -57,7 +58,16 @@ def pytest_configure(config: pytest.Config) -> None:
     """Chooses the seed for this run."""
     shared = getattr(config, "workerinput", {}).get(_SHARED_SEED)
     given = config.getoption("--peerster-seed") if shared is None else shared
-    config.stash[_SEED] = random.SystemRandom().randrange(2**32) if given is None else cast(int, given)
+    config.stash[_SEED] = _choose_default_seed() if given is None else cast(int, given)
+
+
+def _choose_default_seed() -> int:
+    text = os.environ.get("PEERSTER_DEFAULT_SEED")
+    if not text:
+        return random.SystemRandom().randrange(2**32)
+    if not text.isdecimal():
+        raise pytest.UsageError(f'invalid PEERSTER_DEFAULT_SEED value "{text}": must be an integer of at least 0')
+    return int(text)
 
 
 @pytest.hookimpl(optionalhook=True)
