@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { DOMParser } from 'linkedom';
 import { checkTool, findMissingLanguages } from '../lib/tools.mjs';
 
-/** @typedef {{ name: string, status: string, reason?: string | undefined }} Result */
+/** @typedef {{ id?: string, name: string, status: string, reason?: string | undefined }} Result */
 
 /** Maximum number of tests that are listed under each reason for skipping. */
 const MAX_LISTED_SKIPS = 12;
@@ -24,10 +24,9 @@ const [directory, ...steps] = positionals;
 const results = steps.flatMap(readStep);
 const [passed, failed] = ['passed', 'failed'].map((wanted) => results.filter(({ status }) => status === wanted));
 // Vitest reports the tests that a tag filter deselects as skipped, although another step runs them.
-const executed = new Set([...passed, ...failed].map(({ name }) => name));
-const skipped = [...new Map(results.map((result) => [result.name, result])).values()].filter(
-  ({ name }) => !executed.has(name),
-);
+const executed = new Set([...passed, ...failed].map(({ id, name }) => id ?? name));
+const byId = new Map(results.map((result) => [result.id ?? result.name, result]));
+const skipped = [...byId].filter(([id]) => !executed.has(id)).map(([, result]) => result);
 
 console.log();
 if (values['ignore-tag'])
@@ -69,7 +68,9 @@ function parseVitest(json) {
     const path = relative('.', file.name);
     const tests = file.assertionResults
       .filter(({ tags }) => !tags.some((tag) => values['ignore-tag']?.includes(tag)))
-      .map(({ ancestorTitles, title, status, meta }) => ({
+      .map(({ ancestorTitles, title, status, meta }, index) => ({
+        // Names are not unique, and some contain a temporary path that differs between steps.
+        id: `${path}#${index}`,
         name: [path, ...ancestorTitles, title].join(' > '),
         status: status === 'passed' || status === 'failed' ? status : 'skipped',
         reason: meta.skipReason ?? 'No reason is given.',

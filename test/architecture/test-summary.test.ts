@@ -56,7 +56,7 @@ describe('the test summary', () => {
       'slow.passed': '',
       'slow.json': vitestReport(
         'passed',
-        { title: 'a', status: 'skipped' },
+        { title: 'a, with another temporary path', status: 'skipped' },
         { title: 'b', status: 'passed' },
         extended,
       ),
