@@ -48,6 +48,8 @@ async function run(flags: ClientFlags, io: Io): Promise<void> {
     if (io.isInteractive && 'file' in response && response.file !== undefined)
       io.err(`peerster client: shared ${response.file.name} with metahash ${response.file.metahash}\n`);
   } catch (error) {
+    // The client library throws a PeersterError for unreadable credentials. Only other errors come from the call.
+    if (error instanceof Error && error.name === 'PeersterError') throw error;
     reportFailure(error as ServiceError, address, flags, io);
   }
 }

@@ -349,6 +349,12 @@ describe('peerster client', () => {
     expect(statuses).toEqual([0, 1]);
   });
 
+  test.each(['-tls', '-token-file'])('peerster client names the missing path of %s', async (flag) => {
+    const { status, io } = await run('client', '-msg=x', '-UIPort=1', `${flag}=/nowhere`);
+    expect(status).not.toBe(0);
+    expect(io.stderr).toContain('/nowhere');
+  });
+
   test.each(['-UIPort=x', '-UIPort=0', '-budget=x', '-nonsense'])(
     'peerster client exits with status 2 for the invalid flag %s',
     async (flag) => {
