@@ -21,6 +21,7 @@ from peerster.enums import StrategyName
 from peerster.errors import PeersterError
 from peerster.sync.network import Network
 from peerster.sync.node import Node
+from peerster.v1.node_pb2 import GetNodeRequest
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -81,6 +82,7 @@ class StartAioNetwork(Protocol):
 MAX_REPORT_LINES = 30
 """Maximum number of output lines per node in a failure report."""
 
+_FLUSH_TIMEOUT_SECONDS = 2.0
 _MAX_REPORT_NODES = 20
 
 _ROUTINE_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b")
@@ -102,7 +104,7 @@ def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
             return _network_sections(target)
         # A node writes its output after it has responded to a call, but before it handles the next call.
         with suppress(PeersterError):
-            target.info()
+            target._call(target._rpc.GetNode, GetNodeRequest(), _FLUSH_TIMEOUT_SECONDS)
         return _process_sections(target, f"node {target.name}")
     except PeersterError as error:
         unavailable = (f"peerster {target.address}", f"no further diagnostics are available: {error}")
