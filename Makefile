@@ -5,6 +5,8 @@ SHELL := /bin/sh
 BUILD_INPUTS := $(shell find src proto clients/typescript/src scripts/build 2>/dev/null) \
 	package.json package-lock.json tsconfig.json
 VENV := .cache/python
+# A virtual environment contains absolute paths, so a clone that was moved or copied needs a new one.
+VENV_STAMP := $(VENV)/installed-$(firstword $(shell pwd -P | cksum))
 MISSING_LANGUAGES = $(shell node scripts/check/missing-languages.mjs)
 MAKEFLAGS += --no-print-directory
 # The tools already use all cores, and the packages must be installed before the build starts.
@@ -50,7 +52,7 @@ generate: dev-packages ## Regenerate src/gen and the client code from proto/
 	@$(call for-each-language,generate)
 
 .PHONY: venv
-venv: $(VENV)/installed ## Install the Python client and its test tools into .cache/python
+venv: $(VENV_STAMP) ## Install the Python client and its test tools into .cache/python
 
 .PHONY: docs
 docs: references ## Regenerate all reference pages and build the documentation site into .cache/site
@@ -125,7 +127,7 @@ generate-typescript generate-python generate-go: generate-%:
 	@node scripts/generate/checksums.mjs --record=$*
 
 # uv is ten times faster than pip, but it fails if a mirror is configured only for pip.
-$(VENV)/installed: clients/python/pyproject.toml
+$(VENV_STAMP): clients/python/pyproject.toml
 	@echo 'Creating the Python environment …'
 	@python3 -m venv --clear $(VENV)
 	@export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1; $(VENV)/bin/pip install uv==0.13.15 \

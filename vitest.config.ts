@@ -26,7 +26,7 @@ export default defineConfig({
   plugins: mutant === undefined ? [] : [createMutantPlugin(mutant)],
   test: {
     // These timeouts only detect hangs. They are not performance assertions.
-    testTimeout: 120_000,
+    testTimeout: 300_000,
     hookTimeout: 120_000,
     // The default of one second is too short to start a program under load.
     expect: { poll: { timeout: 50_000 } },

@@ -1,8 +1,8 @@
 # The long-running checks of `make verify` and the generators of `make figures`. Both commands list the `##` comments
 # below, which give the approximate duration on two cores. .github/workflows/nightly.yml runs every `verify-` target.
 
-CHECKS := $(shell sed -n 's/^verify-\([a-z-]*\):.*/\1/p' scripts/tasks.mk)
-FIGURES := $(shell sed -n 's/^figure-\([a-z-]*\):.*/\1/p' scripts/tasks.mk)
+CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
+FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
 $(TASKS): dev-build

@@ -16,14 +16,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
-      checks: ${{ steps.catalog.outputs.checks }}
+      checks: ${{ steps.list.outputs.checks }}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Read the catalog
-        id: catalog
-        run: echo "checks=$(make verify | grep -x '[a-z][a-z-]*' | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+      - name: List the checks
+        id: list
+        run: echo "checks=$(make verify | grep -x '[a-z][a-z0-9-]*' | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   verify:
     name: ${{ matrix.check }} ${{ matrix.args }}

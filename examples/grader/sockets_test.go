@@ -38,6 +38,7 @@ func TestSubmissionWithZeroBasedIDsFailsRequirementG1(t *testing.T) {
 	}
 }
 
+// skipIfShort skips a test under -short. CI accepts a skip only if its message ends with "in short mode".
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -95,7 +95,7 @@ test-in-process: dev-packages
 # Vitest must load a file to find its tags, so the step passes only the files that mention the tag. The summary reports a
 # slow test in any other file as skipped.
 test-slow: dev-packages
-	$(VITEST) --project=in-process --tags-filter=slow $$(grep -rlw --include='*.test.ts' slow test)
+	$(VITEST) --project=in-process --tags-filter=slow $$(grep -rl --include='*.test.ts' "'slow'" test)
 
 test-smoke test-e2e test-tutorials test-web: test-%: dev-build
 	$(VITEST) --project=$*
@@ -105,7 +105,7 @@ test-web-delayed: dev-build
 	PEERSTER_LATE=1 $(VITEST) --project=web --tags-filter='not extended'
 
 PYTEST = $(TEST_ENV) $(VENV)/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup \
-	--junit-xml=$(REPORTS)/$@.xml
+	--max-worker-restart=0 --junit-xml=$(REPORTS)/$@.xml
 
 test-python: dev-build venv
 	$(PYTEST) -m 'not slow and not extended'

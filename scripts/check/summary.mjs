@@ -3,7 +3,7 @@
 //   node scripts/check/summary.mjs [--skipped=STEP]... [--ignore-tag=TAG]... DIRECTORY STEP...
 //
 // DIRECTORY contains STEP.passed if the step succeeded, and STEP.json (Vitest) or STEP.xml (JUnit) if it ran tests. A
-// step without a report counts as one test. If CI is set, skipped tests count as failures.
+// step whose name does not start with `test-` counts as one test. If CI is set, skipped tests count as failures.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -57,7 +57,9 @@ function readStep(step) {
   const path = join(directory, step);
   const read = (file, parse) => (existsSync(file) ? parse(readFileSync(file, 'utf8')) : []);
   const tests = [...read(`${path}.json`, parseVitest), ...read(`${path}.xml`, parseJunit)];
-  if (existsSync(`${path}.passed`)) return tests.length > 0 ? tests : [{ name, status: 'passed' }];
+  const hasPassed = existsSync(`${path}.passed`);
+  if (!step.startsWith('test-')) return [{ name, status: hasPassed ? 'passed' : 'failed' }];
+  if (hasPassed) return tests.length > 0 ? tests : [{ name: `${name}, which ran no tests`, status: 'failed' }];
   // A test runner can also fail outside a test, for example if it crashes.
   return tests.some(({ status }) => status === 'failed') ? tests : [...tests, { name, status: 'failed' }];
 }
@@ -72,7 +74,8 @@ function parseVitest(json) {
         // Names are not unique, and some contain a temporary path that differs between steps.
         id: `${path}#${index}`,
         name: [path, ...ancestorTitles, title].join(' > '),
-        status: status === 'passed' || status === 'failed' ? status : 'skipped',
+        // A test is still pending if its worker has crashed.
+        status: status === 'pending' ? 'failed' : status,
         reason: meta.skipReason ?? 'No reason is given.',
       }));
     const hasFailedOutsideTests = file.status === 'failed' && !tests.some(({ status }) => status === 'failed');
@@ -83,12 +86,14 @@ function parseVitest(json) {
 /** @returns {Result[]} */
 function parseJunit(xml) {
   return [...new DOMParser().parseFromString(xml, 'text/xml').querySelectorAll('testcase')].flatMap((test) => {
-    const name = `${test.getAttribute('classname')} > ${test.getAttribute('name')}`;
+    // The class name is empty if a file does not compile.
+    const name = `${test.getAttribute('classname') || test.parentNode.getAttribute('name')} > ${test.getAttribute('name')}`;
     if (test.querySelector('failure, error')) return { name, status: 'failed' };
     const skip = test.querySelector('skipped');
     if (skip === null) return { name, status: 'passed' };
     // gotestsum includes the status lines of `go test` in the message.
     const reason = (skip.getAttribute('message') ?? '').replace(/^\s*(===|---) .*/gm, '').trim();
+    // An extended Go test skips itself with these words if -short is set.
     return reason.endsWith('in short mode') ? [] : { name, status: 'skipped', reason };
   });
 }

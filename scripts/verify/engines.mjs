@@ -1,4 +1,4 @@
-// Runs the differential test of the engines with more seeds than `make test`, or replays one seed.
+// Runs the differential test of the engines with more seeds than `make test-all`, or replays one seed.
 //
 //   node scripts/verify/engines.mjs [--seeds=200 | --seed=7]
 import { parseArgs } from 'node:util';

@@ -20,6 +20,8 @@ requireKnownNames(
 );
 const mutants = MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name));
 
+// The tests must detect each mutant with the seed that CI uses.
+process.env.PEERSTER_DEFAULT_SEED = '1';
 mkdirSync('.cache', { recursive: true });
 for (const mutant of mutants) await runCheck(mutant.name, () => assertDetected(mutant));
 const testFiles = new Set(mutants.map(({ testFile }) => testFile));

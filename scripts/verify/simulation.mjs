@@ -1,4 +1,4 @@
-// Runs the randomized network simulations with many more seeds than `make test`, or replays one seed.
+// Runs the randomized network simulations with many more seeds than `make test-all`, or replays one seed.
 //
 //   node scripts/verify/simulation.mjs [--seeds=1000]   runs N seeds of the tests that generate whole networks
 //   node scripts/verify/simulation.mjs --only=disks     runs only one of those tests

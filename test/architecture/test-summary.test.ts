@@ -29,53 +29,72 @@ function junitReport(tests: Readonly<Record<string, string>>): string {
 
 describe('the test summary', () => {
   test('the summary names failed checks, failed tests, files that did not load and runners that crashed', () => {
-    const summary = summarize(['format', 'types', 'unit', 'broken', 'crashed', 'python'], {
-      'format.passed': '',
-      'unit.json': vitestReport('failed', { title: 'adds', status: 'failed' }),
-      'broken.json': vitestReport('failed'),
-      'crashed.xml': junitReport({ first: '' }),
-      'python.xml': junitReport({ asserts: '<failure/>', raises: '<error/>' }),
-    });
+    const summary = summarize(
+      ['test-empty', 'format', 'types', 'test-unit', 'test-broken', 'test-crashed', 'test-python'],
+      {
+        'test-empty.passed': '',
+        'format.passed': '',
+        'test-unit.json': vitestReport('failed', { title: 'adds', status: 'failed' }),
+        'test-broken.json': vitestReport('failed'),
+        'test-crashed.xml': junitReport({ first: '' }),
+        'test-python.xml': junitReport({ asserts: '<failure/>', raises: '<error/>' }),
+      },
+    );
     expect(summary).toMatchObject({
       status: 1,
-      failures: ['make types', 'a.test.ts > adds', 'a.test.ts', 'make crashed', 'a > asserts', 'a > raises'],
-      totals: '2 passed, 6 failed',
+      failures: [
+        'make test-empty, which ran no tests',
+        'make types',
+        'a.test.ts > adds',
+        'a.test.ts',
+        'make test-crashed',
+        'a > asserts',
+        'a > raises',
+      ],
+      totals: '2 passed, 7 failed',
     });
   });
 
   test('the summary counts each test once and ignores the tests that the suite does not select', () => {
     const extended = { title: 'large', status: 'skipped', tags: ['extended'] };
     const files = {
-      'fast.passed': '',
-      'fast.json': vitestReport(
+      'test-fast.passed': '',
+      'test-fast.json': vitestReport(
         'passed',
         { title: 'a', status: 'passed' },
         { title: 'b', status: 'skipped' },
         extended,
       ),
-      'slow.passed': '',
-      'slow.json': vitestReport(
+      'test-slow.passed': '',
+      'test-slow.json': vitestReport(
         'passed',
         { title: 'a, with another temporary path', status: 'skipped' },
         { title: 'b', status: 'passed' },
         extended,
       ),
-      'go.passed': '',
-      'go.xml': junitReport({ short: '', long: '<skipped message="skipping in short mode&#xA;--- SKIP: long (0s)"/>' }),
+      'test-go.passed': '',
+      'test-go.xml': junitReport({
+        short: '',
+        long: '<skipped message="skipping in short mode&#xA;--- SKIP: long (0s)"/>',
+      }),
     };
-    expect(summarize(['--ignore-tag=extended', 'fast', 'slow', 'go'], files, 'true')).toMatchObject({
+    expect(summarize(['--ignore-tag=extended', 'test-fast', 'test-slow', 'test-go'], files, 'true')).toMatchObject({
       status: 0,
       totals: '3 passed, 0 failed',
     });
   });
 
   test('the summary explains skipped tests, and counts them as failures if CI is set', () => {
-    const args = ['--skipped=test-go', 'test-go', 'web', 'python'];
+    const args = ['--skipped=test-go', 'test-go', 'test-web', 'test-python'];
     const files = {
-      'web.passed': '',
-      'web.json': vitestReport('passed', { title: 'opens', status: 'skipped', meta: { skipReason: 'No browser.' } }),
-      'python.passed': '',
-      'python.xml': junitReport({ grades: '<skipped message="requires go"/>' }),
+      'test-web.passed': '',
+      'test-web.json': vitestReport('passed', {
+        title: 'opens',
+        status: 'skipped',
+        meta: { skipReason: 'No browser.' },
+      }),
+      'test-python.passed': '',
+      'test-python.xml': junitReport({ grades: '<skipped message="requires go"/>' }),
     };
     const local = summarize(args, files);
     expect(local).toMatchObject({ status: 0, totals: '0 passed, 0 failed, 3 skipped' });

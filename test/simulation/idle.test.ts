@@ -54,7 +54,7 @@ for (const strategy of ['mongering', 'tree'] as const)
       network.run(2_000);
       injectRumors(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
       network.run(20_000);
-    }, 600_000); // Like the tests, the setup runs at low CPU priority.
+    }, 600_000); // The setup is slow on a busy machine.
 
     /** Advances time by `ms` and returns the total number of bytes that the nodes sent. */
     function bytesWithin(ms: number): number {

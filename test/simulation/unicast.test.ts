@@ -23,7 +23,7 @@ describe('routing, private messages and searches under packet loss, duplication,
   test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', {
     tags: ['slow'],
   }, () => {
-    // The third seed produces the fewest packets.
+    // Of the default seeds, the third produces the fewest packets.
     const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
     expect(digestOf(seed, true), replayHint(seed)).toBe(digestOf(seed, false));
   });

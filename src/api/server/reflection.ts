@@ -1,7 +1,7 @@
 // gRPC server reflection, which lets tools such as grpcurl discover the API.
 
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
-import { type RpcMethod } from '../rpc-method.js';
+import type { RpcMethod } from '../rpc-method.js';
 
 /** Versions of the reflection protocol. Both use the same messages, but older tools support only v1alpha. */
 const VERSIONS = ['v1', 'v1alpha'];

@@ -28,7 +28,7 @@ function throttleRendering({ interval, draws }: { readonly interval: number; rea
 
 /**
  * Init script that replaces `Math.random` with a seeded linear congruential generator (from Numerical Recipes). Lessons
- * pick their seed with `Math.random`, so the same seed must select the same lesson.
+ * pick their seed with `Math.random`, so seeding it makes lessons reproducible.
  */
 function seedMathRandom(seed: number): void {
   let state = seed;
