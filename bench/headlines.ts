@@ -14,55 +14,13 @@ interface Headline {
   readonly charts: readonly Chart[];
 }
 
-export const JETSTREAM_METHOD = `Five server processes and one Go client process share the machine. The first workload has one publisher of 100-byte
-messages, one watcher on each server, and storage in memory. The other workloads change only what their names state.
-The 100 watchers are spread evenly over the servers, each with its own connection. A run fails unless every watcher
-receives every message once, unchanged and in the order of its sender. The comparison runs one round by default.
-
-- **Messages per second** counts a burst from its first publish call until the last watcher has the last message. Each
-  publisher keeps 1,000 messages in flight. A warm-up burst of a quarter of the size comes first.
-- **Server CPU per delivery** is the CPU time of all servers during the burst. A delivery is one message reaching one
-  watcher.
-- **Median latency** is the time until a single message has reached all watchers, measured after the burst.
-- **Memory per message** is the growth of a server's resident memory during the burst, divided by the number of
-  messages. It includes garbage that has not been collected, so it varies between runs.
-
-| | Peerster | JetStream |
-| --- | --- | --- |
-| Traffic between servers | Encrypted with a cluster key | Not encrypted |
-| Publishing | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
-| Watching | WatchRumors | A pull consumer without acknowledgments, placed on the watcher's own server |
-| In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
-| On disk | \`--data\` with \`--sync=interval\` and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
-
-The workloads with an MTU of 1,500 run on the loopback interface of a network namespace. That path limits the packet
-size as Ethernet does, but adds no delay or loss.
-
-The following shares of CPU profile samples cover the main threads of all five Peerster nodes during one burst. They
-were recorded once on a busy machine, so they are approximate, and \`make bench\` does not update them.
-
-| Stage | 100 bytes | 4 kB |
-| --- | --- | --- |
-| Protocol logic and bundling | 20% | 17% |
-| gRPC: requests, watch responses and HTTP/2 | 18% | 15% |
-| Encryption and decryption | 12% | 15% |
-| Sending datagrams | 8% | 14% |
-| Encoding and decoding packets | 9% | 6% |
-| Packing and reading log entries | 9% | 3% |
-| Garbage collection | 4% | 5% |
-| Native code outside JavaScript calls, including socket reads | 9% | 12% |
-| Other | 12% | 13% |
-
-No single stage dominates, and the kernel dropped no datagrams. Peerster pays for a system call and a new cipher object
-for each datagram, which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an
-unencrypted TCP connection. Each Peerster message is also copied between gRPC, the log, a bundle and the cipher.`;
-
 export const HEADLINES: readonly Headline[] = [
   {
     heading: 'Latency',
     text: `Ten nodes in one process form a random 4-regular graph over loopback and publish 100-byte messages one at a time.
 The baseline forwards UDP datagrams along a precomputed tree. The js-libp2p implementation of gossipsub does more work
-than Peerster, because it encrypts its traffic and runs over TCP. The tree results apply after the trees have formed.`,
+than Peerster, because it encrypts its traffic and runs over TCP. The tree results apply after the trees have formed, so
+a node's first message takes longer. \`peerster node\` uses mongering by default, and members of a cluster use trees.`,
     charts: [
       {
         name: 'latency',

@@ -8,14 +8,26 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
+  // A node takes more than a second to detect a failed neighbor. Deliveries and calls must not wait for that.
+  'failures.leader.pause.peerster': { atMost: 500 },
+  'failures.leader.failed.peerster': { atMost: 0 },
+  'failures.relay.pause.peerster': { atMost: 500 },
+  'failures.relay.failed.peerster': { atMost: 0 },
+  'failures.other.pause.peerster': { atMost: 500 },
+  'failures.other.failed.peerster': { atMost: 0 },
+  'failures.freeze-local.pause.peerster': { atMost: 500 },
+  'failures.freeze-local.failed.peerster': { atMost: 0 },
+  'failures.relay.catch-up.peerster': { atMost: 3_000 },
+  'failures.freeze.catch-up.peerster': { atMost: 4_000 },
+
   // These guards follow the measurements. The goals are 1.2 for the rate, 0.8 for CPU time and 1.5 for latency.
-  'jetstream.base.rate.ratio': { atLeast: 0.4 },
-  'jetstream.base.cpu.ratio': { atMost: 2 },
-  'jetstream.base.latency.ratio': { atMost: 5 },
-  'jetstream.base.memory.peerster': { atMost: 600 },
-  'jetstream.disk.rate.ratio': { atLeast: 0.2 },
-  'jetstream.disk.cpu.ratio': { atMost: 4.5 },
-  'jetstream.disk.latency.ratio': { atMost: 7.5 },
+  'jetstream.long.rate.ratio': { atLeast: 0.4 },
+  'jetstream.long.cpu.ratio': { atMost: 2 },
+  'jetstream.long.latency.ratio': { atMost: 5 },
+  'jetstream.long.memory.peerster': { atMost: 600 },
+  'jetstream.long-disk.rate.ratio': { atLeast: 0.2 },
+  'jetstream.long-disk.cpu.ratio': { atMost: 4.5 },
+  'jetstream.long-disk.latency.ratio': { atMost: 7.5 },
   'jetstream.large.rate.ratio': { atLeast: 0.1 },
   'jetstream.large.cpu.ratio': { atMost: 9 },
   'jetstream.publishers.rate.ratio': { atLeast: 0.15 },

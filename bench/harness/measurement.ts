@@ -30,6 +30,9 @@ export interface Row {
   value(round: Round): number;
 }
 
+/** The points of one line in a chart. */
+export type Series = readonly (readonly [x: number, y: number])[];
+
 /** A group of jobs that are compared with each other and therefore run in the same rounds. */
 export interface Measurement {
   readonly name: string;
@@ -41,6 +44,8 @@ export interface Measurement {
   readonly checkPrerequisites?: () => string | undefined;
   readonly jobs: readonly Job[];
   readonly rows: readonly Row[];
+  /** Returns the lines of the measurement's chart, by name. They are saved with the results. */
+  readonly series?: (rounds: readonly Round[]) => Readonly<Record<string, Series>>;
 }
 
 /** Returns a job's metric from a round. Throws if the metric is missing, so that a typo does not become NaN. */

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { THRESHOLDS, type Threshold } from '../thresholds.js';
 import { type Distribution, distribution } from './distribution.js';
-import type { Measurement, Row } from './measurement.js';
+import type { Measurement, Row, Series } from './measurement.js';
 import type { Rounds } from './rounds.js';
 
 const RESULTS_PATH = 'bench/results.json';
@@ -19,6 +19,7 @@ interface Summary {
   readonly environment: string;
   /** Summaries by row ID. */
   readonly rows: Readonly<Record<string, RowSummary>>;
+  readonly series?: Readonly<Record<string, Series>>;
 }
 
 /** Summaries by measurement name. They contain no labels or limits, so both can change without measuring again. */
@@ -36,10 +37,12 @@ export function loadResults(): Results {
 
 export function saveResults(results: Results): void {
   const round = (_key: string, value: unknown) => (typeof value === 'number' ? Number(value.toPrecision(4)) : value);
-  writeFileSync(RESULTS_PATH, `${JSON.stringify(results, round, 2)}\n`);
+  // Put each point of a series on one line, as the formatter does.
+  const json = JSON.stringify(results, round, 2).replaceAll(/\[\s+(\S+),\s+(\S+)\s+\]/g, '[$1, $2]');
+  writeFileSync(RESULTS_PATH, `${json}\n`);
 }
 
-export function summarize({ rows }: Measurement, { rounds, invalidJobs, skippedJobs }: Rounds): Summary {
+export function summarize({ rows, series }: Measurement, { rounds, invalidJobs, skippedJobs }: Rounds): Summary {
   const summarizeRow = (row: Row): RowSummary => ({
     ...distribution(rounds.map((round) => row.value(round))),
     ...(jobsReadBy(row).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
@@ -49,6 +52,7 @@ export function summarize({ rows }: Measurement, { rounds, invalidJobs, skippedJ
   return {
     environment: `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${process.version}, ${date}`,
     rows: Object.fromEntries(measuredRows.map((row) => [row.id, summarizeRow(row)])),
+    ...(series && { series: series(rounds) }),
   };
 }
 

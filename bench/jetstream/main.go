@@ -1,12 +1,14 @@
 // Command jetstream-bench measures a cluster of Peerster or NATS JetStream servers from the publishing clients to the
-// watching clients, and prints the metrics as JSON. bench/measurements/jetstream.ts runs it. It requires Linux.
+// watching clients, and prints the metrics as JSON. bench/measurements/jetstream-driver.ts runs it. It requires Linux.
 //
 // Both systems get the same workload: a warm-up burst, a measured burst, and then single messages for the latency.
 // The program fails unless every watcher receives every message once, unchanged and in the order of its sender.
+// With -fault, the program runs the workload in faults.go instead.
 package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
@@ -28,28 +30,36 @@ const (
 	// A payload starts with the index of its sender and a sequence number, as two 32-bit integers.
 	headerBytes = 8
 	// The pause lets the servers finish the acknowledgments of one message before the next one is timed.
-	latencyPause = 2 * time.Millisecond
-	runTimeout   = 3 * time.Minute
+	latencyPause   = 2 * time.Millisecond
+	latencySamples = 200
+	runTimeout     = 3 * time.Minute
 )
 
 var (
-	system      = flag.String("system", "", "system to measure: peerster or jetstream")
-	program     = flag.String("program", "", "path of peerster.cjs or nats-server")
-	directory   = flag.String("directory", "", "empty directory for keys and data")
-	onDisk      = flag.Bool("disk", false, "store the messages on disk")
-	size        = flag.Int("bytes", 100, "payload size, at least 8")
-	publishers  = flag.Int("publishers", 1, "number of servers that have a publisher")
-	watchers    = flag.Int("watchers", 1, "number of watchers on each server")
-	messages    = flag.Int("messages", 100_000, "number of messages in the measured burst")
-	sampleCount = flag.Int("samples", 200, "number of latency samples")
+	system     = flag.String("system", "", "system to measure: peerster or jetstream")
+	program    = flag.String("program", "", "path of peerster.cjs or nats-server")
+	directory  = flag.String("directory", "", "empty directory for keys and data")
+	onDisk     = flag.Bool("disk", false, "store the messages on disk")
+	size       = flag.Int("bytes", 100, "payload size, at least 8")
+	publishers = flag.Int("publishers", 1, "number of servers that have a publisher")
+	watchers   = flag.Int("watchers", 1, "number of watchers on each server")
+	messages   = flag.Int("messages", 20_000, "number of messages in the measured burst")
+	replicas   = flag.Uint("replicas", 1, "number of Peerster nodes that store a message before it is acknowledged")
+	fault      = flag.String("fault", "", "fault to inject: leader, other, relay or freeze")
 )
 
-// A cluster is a set of running servers. Its methods exit the program if they fail.
+// A cluster is a set of running servers. The methods without an error result exit the program if they fail.
 type cluster interface {
 	// watch opens a connection to a server and calls receive sequentially with the payload of each new message.
 	watch(server int, receive func(payload []byte))
 	// publish sends the payloads in order to a server and waits until the server has acknowledged all of them.
 	publish(server int, payloads [][]byte)
+	// send publishes one message at a server, and returns the sequence number in the acknowledgment.
+	send(ctx context.Context, server int, payload []byte) (uint64, error)
+	// lastStored returns the sequence number of the last message from publisherServer that a server has stored.
+	lastStored(server int) (uint64, error)
+	// relay returns the server through which the messages of publisherServer reach watcherServer.
+	relay() int
 }
 
 // A workload publishes numbered messages and verifies their delivery.
@@ -67,53 +77,66 @@ type workload struct {
 func main() {
 	log.SetFlags(0)
 	flag.Parse()
+	time.AfterFunc(runTimeout, func() { log.Fatalf("%s did not finish in %v", *system, runTimeout) })
+	var c cluster
+	switch *system {
+	case "peerster":
+		c = startPeerster()
+	case "jetstream":
+		c = startJetStream()
+	default:
+		log.Fatalf("invalid -system value %q: must be peerster or jetstream", *system)
+	}
+	output := json.NewEncoder(os.Stdout)
+	if *fault == "" {
+		check(output.Encode(newWorkload(c).measure()))
+	} else {
+		check(output.Encode(measureFault(c)))
+	}
+	stopServers()
+}
+
+// newWorkload connects the watchers of a workload.
+func newWorkload(c cluster) *workload {
 	w := &workload{
+		cluster:   c,
 		template:  make([]byte, *size),
 		sent:      make([]uint32, *publishers*sendersPerPublisher),
 		delivered: make(chan time.Time, 1),
 	}
 	rand.Read(w.template)
-	time.AfterFunc(runTimeout, func() {
-		log.Fatalf("%s did not finish in %v: %d deliveries are missing", *system, runTimeout, w.pending.Load())
-	})
-	switch *system {
-	case "peerster":
-		w.cluster = startPeerster()
-	case "jetstream":
-		w.cluster = startJetStream()
-	default:
-		log.Fatalf("invalid -system value %q: must be peerster or jetstream", *system)
-	}
 	for i := range serverCount * *watchers {
-		w.cluster.watch(i%serverCount, w.newVerifier(i))
+		c.watch(i%serverCount, w.newVerifier(i))
 	}
-	check(json.NewEncoder(os.Stdout).Encode(w.measure()))
-	stopServers()
+	return w
 }
 
 // measure returns messages per second, CPU time per delivery in microseconds, the growth of a server's resident memory
-// per message in bytes, and the median latency in milliseconds.
+// per message in bytes, the IP fragments per message, and the median latency in milliseconds.
 func (w *workload) measure() map[string]float64 {
 	w.deliver(*messages / 4)
 	cpuBefore, memoryBefore := serverUsage()
+	fragmentsBefore := ipFragments()
 	elapsed := w.deliver(*messages)
+	fragments := ipFragments() - fragmentsBefore
 	cpuAfter, memoryAfter := serverUsage()
 
 	// The first third of the single messages is a warm-up.
 	var latencies []time.Duration
-	for range *sampleCount * 3 / 2 {
+	for range latencySamples * 3 / 2 {
 		time.Sleep(latencyPause)
 		latencies = append(latencies, w.deliver(1))
 	}
-	latencies = latencies[len(latencies)-*sampleCount:]
+	latencies = latencies[len(latencies)-latencySamples:]
 	slices.Sort(latencies)
 
 	count := float64(*messages)
 	return map[string]float64{
-		"rate":    count / elapsed.Seconds(),
-		"cpu":     float64((cpuAfter - cpuBefore).Microseconds()) / count / float64(serverCount**watchers),
-		"memory":  float64(memoryAfter-memoryBefore) / count / serverCount,
-		"latency": latencies[len(latencies)/2].Seconds() * 1000,
+		"rate":      count / elapsed.Seconds(),
+		"cpu":       float64((cpuAfter - cpuBefore).Microseconds()) / count / float64(serverCount**watchers),
+		"memory":    float64(memoryAfter-memoryBefore) / count / serverCount,
+		"fragments": float64(fragments) / count,
+		"latency":   latencies[len(latencies)/2].Seconds() * 1000,
 	}
 }
 

@@ -8,16 +8,18 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 )
 
 type peersterCluster struct {
-	apiAddresses []string
-	publishers   []pb.NodeServiceClient
-	minReplicas  uint32
+	apiAddresses    []string
+	publishers      []pb.NodeServiceClient
+	gossipAddresses []string
 }
 
 func startPeerster() cluster {
@@ -26,27 +28,44 @@ func startPeerster() cluster {
 		check(fmt.Errorf("cannot create a cluster key: %w: %s", err, output))
 	}
 	addresses := freeAddresses(2 * serverCount)
-	c, gossipAddresses := &peersterCluster{apiAddresses: addresses[:serverCount]}, addresses[serverCount:]
+	c := &peersterCluster{apiAddresses: addresses[:serverCount], gossipAddresses: addresses[serverCount:]}
 	for i, address := range c.apiAddresses {
 		_, port, err := net.SplitHostPort(address)
 		check(err)
 		args := []string{
-			*program, "node", "--name=" + serverName(i), "--ui-port=" + port, "--gossip-addr=" + gossipAddresses[i],
-			"--join=" + gossipAddresses[0], "--cluster-key=" + key, "--output=none", "--log-level=error",
+			*program, "node", "--name=" + serverName(i), "--ui-port=" + port, "--gossip-addr=" + c.gossipAddresses[i],
+			"--cluster-key=" + key, "--output=none", "--log-level=error",
 		}
+		args = append(args, c.topologyFlags(i)...)
 		if *onDisk {
-			// JetStream also acknowledges a message when a majority has written it, without waiting for a sync.
+			// JetStream also acknowledges a message without waiting for a sync.
 			args = append(args, "--data="+filepath.Join(*directory, serverName(i)), "--sync=interval")
-			c.minReplicas = serverCount/2 + 1
 		}
 		startServer("node", args...)
 	}
 	for i := range serverCount {
 		client := c.connect(i)
-		retry(func() error { return checkMembers(client) })
+		retry("joining the cluster", func() error { return checkMembers(client) })
 		c.publishers = append(c.publishers, client)
 	}
 	return c
+}
+
+// topologyFlags returns the flags that determine a node's neighbors. Five members that join through a seed are all
+// neighbors, so none has to relay. The relay fault therefore uses fixed links, without the link between the clients'
+// servers.
+func (c *peersterCluster) topologyFlags(server int) []string {
+	if *fault != "relay" {
+		return []string{"--join=" + c.gossipAddresses[0]}
+	}
+	hasClient := func(server int) bool { return server == publisherServer || server == watcherServer }
+	flags := []string{"--membership"}
+	for peer, address := range c.gossipAddresses {
+		if peer != server && !(hasClient(peer) && hasClient(server)) {
+			flags = append(flags, "--peers="+address)
+		}
+	}
+	return flags
 }
 
 // checkMembers returns an error unless the node lists all members, each with enough neighbors for a majority.
@@ -68,15 +87,12 @@ func checkMembers(client pb.NodeServiceClient) error {
 }
 
 func (c *peersterCluster) connect(server int) pb.NodeServiceClient {
-	// Wait for the port first, because gRPC backs off for a second after a refused connection.
-	retry(func() error {
-		probe, err := net.Dial("tcp", c.apiAddresses[server])
-		if err != nil {
-			return err
-		}
-		return probe.Close()
+	// By default, gRPC backs off for seconds after a refused connection, which would add to the time to catch up.
+	reconnect := grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: retryInterval, Multiplier: 1, MaxDelay: retryInterval},
+		MinConnectTimeout: retryTimeout,
 	})
-	connection, err := grpc.NewClient(c.apiAddresses[server], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	connection, err := grpc.NewClient(c.apiAddresses[server], grpc.WithTransportCredentials(insecure.NewCredentials()), reconnect)
 	check(err)
 	return pb.NewNodeServiceClient(connection)
 }
@@ -101,7 +117,40 @@ func (c *peersterCluster) watch(server int, receive func([]byte)) {
 }
 
 func (c *peersterCluster) publish(server int, payloads [][]byte) {
-	request := &pb.BatchSendMessagesRequest{Data: payloads, MinReplicas: c.minReplicas}
+	request := &pb.BatchSendMessagesRequest{Data: payloads, MinReplicas: uint32(*replicas)}
 	_, err := c.publishers[server].BatchSendMessages(context.Background(), request)
 	check(err)
+}
+
+func (c *peersterCluster) send(ctx context.Context, server int, payload []byte) (uint64, error) {
+	request := &pb.SendMessageRequest{Payload: &pb.SendMessageRequest_Data{Data: payload}, MinReplicas: uint32(*replicas)}
+	response, err := c.publishers[server].SendMessage(ctx, request)
+	return uint64(response.GetId()), err
+}
+
+func (c *peersterCluster) lastStored(server int) (uint64, error) {
+	message, err := c.lastMessage(server)
+	return uint64(message.GetId()), err
+}
+
+func (c *peersterCluster) relay() int {
+	message, err := c.lastMessage(watcherServer)
+	check(err)
+	relay := slices.Index(c.gossipAddresses, message.ReceivedFrom)
+	if relay < 0 || relay == publisherServer {
+		check(fmt.Errorf("the watcher's last message came from %q, which is not a relay", message.ReceivedFrom))
+	}
+	return relay
+}
+
+func (c *peersterCluster) lastMessage(server int) (*pb.NodeMessage, error) {
+	request := &pb.ListMessagesRequest{NewestFirst: true, PageSize: 1}
+	response, err := c.publishers[server].ListMessages(context.Background(), request)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Messages) == 0 {
+		return nil, fmt.Errorf("server %d has no messages", server)
+	}
+	return response.Messages[0], nil
 }

@@ -4,10 +4,13 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -16,7 +19,7 @@ import (
 )
 
 const (
-	startTimeout  = 45 * time.Second
+	retryTimeout  = 45 * time.Second
 	retryInterval = 50 * time.Millisecond
 	// clockTick is the unit of CPU time in /proc (USER_HZ).
 	clockTick = 10 * time.Millisecond
@@ -28,13 +31,24 @@ var (
 	stopping atomic.Bool
 )
 
-// startServer starts a process that the kernel kills if this program exits first.
 func startServer(name string, args ...string) {
+	servers = append(servers, startProcess(name, args))
+}
+
+// restartServer starts a killed server again with the same arguments.
+func restartServer(server int) {
+	killed := servers[server]
+	_ = killed.Wait() // The error only reports the signal.
+	servers[server] = startProcess(killed.Path, killed.Args[1:])
+}
+
+// startProcess starts a process that the kernel kills if this program exits first.
+func startProcess(name string, args []string) *exec.Cmd {
 	server := exec.Command(name, args...)
 	server.Stderr = os.Stderr
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check(server.Start())
-	servers = append(servers, server)
+	return server
 }
 
 // stopServers kills the servers and waits for them, so that they no longer write to the directory.
@@ -66,24 +80,38 @@ func serverUsage() (cpu time.Duration, residentBytes int) {
 	return cpu, residentBytes
 }
 
+// ipFragments returns the number of IP fragments that the kernel has created in this network namespace.
+func ipFragments() int {
+	snmp, err := os.ReadFile("/proc/net/snmp")
+	check(err)
+	// The first line names the IP counters, and the second line has their values.
+	lines := strings.Split(string(snmp), "\n")
+	count, err := strconv.Atoi(strings.Fields(lines[1])[slices.Index(strings.Fields(lines[0]), "FragCreates")])
+	check(err)
+	return count
+}
+
 // freeAddresses returns distinct loopback addresses whose TCP ports are unused.
-func freeAddresses(count int) []string {
-	addresses := make([]string, count)
-	for i := range addresses {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+func freeAddresses(count int) (addresses []string) {
+	for len(addresses) < count {
+		// The ports lie below the ephemeral range, so that no connection takes the port of a server that is down.
+		listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 11_000+rand.IntN(20_000)))
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue
+		}
 		check(err)
 		defer listener.Close()
-		addresses[i] = listener.Addr().String()
+		addresses = append(addresses, listener.Addr().String())
 	}
 	return addresses
 }
 
-// retry repeats a step of the startup until it succeeds, and exits with its last error after startTimeout.
-func retry(step func() error) {
-	deadline := time.Now().Add(startTimeout)
+// retry repeats a step until it succeeds, and exits with its last error after retryTimeout.
+func retry(activity string, step func() error) {
+	deadline := time.Now().Add(retryTimeout)
 	for err := step(); err != nil; err = step() {
 		if time.Now().After(deadline) {
-			check(fmt.Errorf("the cluster did not start in %v: %w", startTimeout, err))
+			check(fmt.Errorf("%s did not finish in %v: %w", activity, retryTimeout, err))
 		}
 		time.Sleep(retryInterval)
 	}

@@ -2,6 +2,7 @@ import type { Measurement } from '../harness/measurement.js';
 import { batch } from './batch.js';
 import { emulated } from './emulated.js';
 import { encryption } from './encryption.js';
+import { failures } from './failures.js';
 import { files } from './files.js';
 import { gossip } from './gossip.js';
 import { jetstream } from './jetstream.js';
@@ -15,6 +16,7 @@ import { start } from './start.js';
 import { watch } from './watch.js';
 
 export const MEASUREMENTS: readonly Measurement[] = [
+  failures,
   jetstream,
   gossip,
   latency,

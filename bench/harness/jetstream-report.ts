@@ -1,0 +1,115 @@
+// Formats the comparisons with NATS JetStream for README.md and docs/studies/benchmarks.md.
+
+import * as Plot from '@observablehq/plot';
+import { composeFigure } from '../../src/testbed/report/charts/figure.js';
+import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js';
+import { color } from '../../src/testbed/report/charts/theme.js';
+import { formatNumber } from '../../src/text/format.js';
+import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
+import { METRICS, WORKLOADS } from '../measurements/jetstream.js';
+import { SYSTEM_NAMES, SYSTEMS } from '../measurements/jetstream-driver.js';
+import type { Distribution } from './distribution.js';
+import type { Results } from './results.js';
+
+export const FAILURE_CHART_TITLE = 'Messages delivered when the server that relays them to the watcher is killed';
+/** Time at which the killed server restarts. Equals `faultDuration` in bench/jetstream/faults.go. */
+const RESTART_SECONDS = 10;
+const CHART_END_SECONDS = 13;
+
+/** The rows of the README's table. Each ID lacks the name of the system. */
+const README_ROWS = [
+  { id: 'failures.relay.pause', label: 'Pause when the relay or leader is killed (ms)' },
+  { id: 'failures.relay.catch-up', label: 'Time for that server to catch up (ms)' },
+  { id: 'failures.freeze-local.failed', label: 'Failed calls when three servers freeze for 10 s\\*' },
+  { id: 'jetstream.disk.rate', label: '100-byte messages per second' },
+  { id: 'jetstream.large.rate', label: '4 kB messages per second, in memory\\*' },
+  { id: 'jetstream.disk.latency', label: 'Latency (ms)' },
+];
+
+export function formatReadmeTable(results: Results): string {
+  const rows = README_ROWS.map(({ id, label }) => [label, ...formatPair(results, id)]);
+  return formatMarkdownTable(['Median (range)', 'Peerster', 'JetStream'], rows);
+}
+
+export function formatFailureTable(results: Results): string {
+  const rows = SCENARIOS.flatMap((scenario) =>
+    FAILURE_METRICS.map(({ name, label, unit }, index) => [
+      index === 0 ? scenario.label : '',
+      unit === 'calls' ? label : `${label} (${unit})`,
+      ...formatPair(results, `failures.${scenario.name}.${name}`),
+    ]),
+  );
+  return formatMarkdownTable(['Fault', 'Metric', 'Peerster', 'JetStream'], rows);
+}
+
+/** Returns one table for each metric of the healthy cluster. Omits the workloads that do not measure the metric. */
+export function formatWorkloadTables(results: Results): string {
+  const tables = METRICS.map((metric) => {
+    const rows = WORKLOADS.flatMap(({ name, label }) => {
+      const id = `jetstream.${name}.${metric.name}`;
+      const ratio = findRow(results, `${id}.ratio`);
+      if (ratio === undefined) return [];
+      // A server's memory can shrink during a burst, and a ratio is then meaningless.
+      return [[label, ...formatPair(results, id), ratio.min > 0 ? formatRange(ratio) : '']];
+    });
+    const heading = metric.unit === '/s' ? metric.label : `${metric.label} (${metric.unit})`;
+    return formatMarkdownTable([heading, 'Peerster', 'JetStream', 'Ratio'], rows);
+  });
+  return tables.join('\n\n');
+}
+
+/** Returns an SVG document with the deliveries of both systems over time. */
+export function drawFailureChart({ failures }: Results): string {
+  const lines = SYSTEM_NAMES.map((system, index) => {
+    const points = (failures?.series?.[system] ?? []).filter(([seconds]) => seconds <= CHART_END_SECONDS);
+    const label = Plot.text(points.slice(-1), { text: () => SYSTEMS[system].label, textAnchor: 'start', dx: 6 });
+    return [Plot.line(points, lineStyle(index)), label];
+  });
+  const events = [
+    { x: 0, text: 'server killed' },
+    { x: RESTART_SECONDS, text: 'server restarted' },
+  ];
+  const chart = renderChart(FAILURE_CHART_TITLE, {
+    height: 260,
+    marginRight: 80,
+    x: { label: 'seconds since the failure' },
+    y: { label: 'messages delivered', ticks: 5, nice: true },
+    marks: [
+      Plot.ruleX(events, { x: 'x', stroke: color('quiet') }),
+      Plot.text(events, { x: 'x', text: 'text', frameAnchor: 'top', textAnchor: 'end', dx: -6, dy: 4 }),
+      lines,
+    ],
+  });
+  return composeFigure(FAILURE_CHART_TITLE, [chart]);
+}
+
+/** Formats the median and the range of a row. */
+export function formatRow(results: Results, id: string): string {
+  const row = findRow(results, id);
+  return row === undefined ? 'not measured' : formatRange(row);
+}
+
+/** Returns the cells of Peerster and JetStream. The better cell is bold if the two ranges do not overlap. */
+function formatPair(results: Results, id: string): string[] {
+  const isHigherBetter = METRICS.some((metric) => metric.isHigherBetter && id.endsWith(`.${metric.name}`));
+  const rows = SYSTEM_NAMES.map((system) => findRow(results, `${id}.${system}`));
+  return rows.map((row, index) => {
+    const other = rows[1 - index];
+    if (row === undefined || other === undefined) return 'not measured';
+    const isBetter = isHigherBetter ? row.min > other.max : row.max < other.min;
+    return isBetter ? `**${formatRange(row)}**` : formatRange(row);
+  });
+}
+
+function findRow(results: Results, id: string): Distribution | undefined {
+  return results[id.slice(0, id.indexOf('.'))]?.rows[id];
+}
+
+function formatRange({ median, min, max }: Distribution): string {
+  const format = (value: number) => formatNumber(Number(value.toPrecision(3)));
+  return min === max ? format(median) : `${format(median)} (${format(min)} to ${format(max)})`;
+}
+
+function formatMarkdownTable(headings: readonly string[], rows: readonly string[][]): string {
+  return [headings, headings.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}

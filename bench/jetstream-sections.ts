@@ -1,0 +1,115 @@
+// The sections of docs/studies/benchmarks.md that compare Peerster with NATS JetStream.
+
+import {
+  FAILURE_CHART_TITLE,
+  formatFailureTable,
+  formatRow,
+  formatWorkloadTables,
+} from './harness/jetstream-report.js';
+import type { Results } from './harness/results.js';
+import { NATS_VERSION } from './measurements/jetstream-driver.js';
+
+export function formatJetStreamSections(results: Results): string {
+  return `${formatFailures(results)}\n\n${formatHealthyCluster(results)}`;
+}
+
+function formatFailures(results: Results): string {
+  return `## Server failures, beside NATS JetStream
+
+Five servers on one machine store every message on disk. A publisher starts a call with a 100-byte message every 20 ms,
+and a watcher reads from a second server. Some of the other three servers fail for ten seconds, and are then restarted
+or resumed. Both systems use their default timeouts, and nats-server has version ${NATS_VERSION}. A run fails unless the
+watcher receives every acknowledged message exactly once.
+
+![${FAILURE_CHART_TITLE}](../media/bench-failure.svg)
+
+The chart shows each system's run with the median pause. Each cell below shows the median and the range of the runs, in
+which the two systems alternate. There are three runs by default. The better value is bold if the ranges do not overlap.
+
+${formatFailureTable(results)}
+
+**The systems give different guarantees, which explains the difference.**
+
+- **Order.** JetStream uses Raft to put all messages of a stream in one order, so it must elect a leader before it
+  continues. Peerster orders messages only per origin and has no leader. Two watchers can see the messages of different
+  nodes interleaved differently.
+- **Acknowledgments.** Both systems acknowledge a message when three servers have written it, without waiting for a disk
+  sync. Neither can do that while three of five servers are frozen. In the last scenario, Peerster acknowledges a message
+  when one node has it, which is its default. Such a message is lost if that node's disk is lost before a peer has it.
+- **Deliveries.** JetStream delivers only messages that a majority has stored. Peerster delivers a message as soon as it
+  arrives, even if the call later fails. Once a node has detected that too few peers remain, it rejects calls that ask
+  for three replicas. In both systems, a call that has timed out may still have published its message.
+
+The metrics and faults are defined as follows:
+
+- **Longest pause** is the longest time without a delivery after the fault begins, including the recovery. It cannot be
+  less than the 20 ms between publications.
+- **Failed calls** returned an error or took more than one second. The publisher starts 500 calls during the fault, and
+  adds no retries to those of the client library.
+- **Time to catch up** runs from the restart or resumption until the affected servers have stored a message that was
+  published after that moment, and therefore all earlier messages. It includes the startup of a killed process, and is
+  polled every 50 ms.
+- **The relay** is the server from which the watcher's server receives the messages. For JetStream, that is the leader,
+  so its first two scenarios show the same runs, as do its last two. Five Peerster members are normally all neighbors.
+  This scenario omits the link between the two clients' nodes, and kills the node that relayed the last message.
+- **The frozen servers** receive SIGSTOP, and include the leader or the seed.
+
+The clients' own servers never fail, so the results do not include a client's failover to another server.`;
+}
+
+function formatHealthyCluster(results: Results): string {
+  return `## A healthy cluster, beside NATS JetStream
+
+Five server processes and one Go client process share the machine. The first workload has one publisher of 20,000
+messages of 100 bytes, one watcher on each server, and storage in memory.
+The other workloads change only what their names state.
+The 100 watchers are spread evenly over the servers, each with its own connection. A run fails unless every watcher
+receives every message once, unchanged and in the order of its sender.
+
+Each cell shows the median and the range of the alternating runs, of which there are three by default. The ratio is
+Peerster ÷ JetStream within one round. The better value is bold if the ranges do not overlap.
+
+${formatWorkloadTables(results)}
+
+- **Messages per second** counts a burst from its first publish call until the last watcher has the last message. Each
+  publisher keeps 1,000 messages in flight. A warm-up burst of a quarter of the size comes first.
+- **Server CPU per delivery** is the CPU time of all servers during the burst. A delivery is one message reaching one
+  watcher.
+- **Median latency** is the time until a single message has reached all watchers, measured after the burst.
+- **Memory per message** is the growth of a server's resident memory during the burst, divided by the number of
+  messages. It includes garbage that has not been collected, so it varies between runs.
+
+| | Peerster | JetStream |
+| --- | --- | --- |
+| Traffic between servers | Encrypted with a cluster key | Not encrypted |
+| Publishing | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
+| Watching | WatchRumors | A pull consumer without acknowledgments, placed on the watcher's own server |
+| In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
+| On disk | \`--data\` with \`--sync=interval\` (the default is \`always\`) and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
+
+The workloads with an MTU of 1,500 run on the loopback interface of a network namespace. That path limits the packet
+size as Ethernet does, but adds no delay or loss. **Peerster's results in these rows rely on IP fragmentation.** The path
+carries IP fragments, so the nodes' probes succeed and they send datagrams that exceed the MTU. The kernel created
+${formatRow(results, 'jetstream.mtu.fragments')} fragments per 100-byte message and ${formatRow(results, 'jetstream.large-mtu.fragments')} per 4 kB message.
+On a path that drops IP fragments, Peerster [splits the packets itself](../reference/protocol.md#u-datagram-size), and
+pays for more datagrams than these rows show. JetStream uses TCP, which needs no IP fragmentation.
+
+The following profile covers all threads of the five Peerster nodes, including their time in the kernel, during one burst
+of 20,000 messages. It was recorded once with \`perf record -e cpu-clock -g\`, and \`make bench\` does not update it.
+
+| Threads | Work | 100 bytes | 4 kB |
+| --- | --- | --- | --- |
+| Main | JavaScript and its runtime: the protocol, gRPC, the codec, the log, allocations and copies | 53% | 39% |
+| Main | Native encryption and decryption | 4% | 8% |
+| Main | UDP sockets | 4% | 8% |
+| Main | Native HTTP/2 and TCP | 4% | 4% |
+| Main | Garbage collection and compilation | 4% | 6% |
+| Background | JIT compilation | 24% | 14% |
+| Background | Garbage collection | 7% | 19% |
+| Background | Other | 1% | 2% |
+
+Background threads use a third of the CPU time, and the JIT compiler is still at work during a burst of this size.
+Peerster pays for a system call and a new cipher object
+for each datagram, which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an
+unencrypted TCP connection. Each Peerster message is also copied between gRPC, the log, a bundle and the cipher.`;
+}
