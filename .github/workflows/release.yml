@@ -1,5 +1,5 @@
 # Builds, tests and publishes a release when a tag such as v1.2.0 is pushed. The publishing jobs run only after all tests
-# have passed, and run no code from the project's dependencies. See "Publish a release" in CONTRIBUTING.md for the setup.
+# have passed, and run no code from the project's dependencies. See docs/development/release.md for the setup.
 # cspell:ignore pypa
 name: Release
 

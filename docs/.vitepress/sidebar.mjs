@@ -30,7 +30,7 @@ const SECTIONS = {
   ),
   Concepts: inDirectory(
     'concepts',
-    'gossip delivery-guarantees clusters membership simulation outcomes threat-model comparison',
+    'gossip delivery-guarantees clusters membership simulation outcomes threat-model limits comparison',
   ),
   Reference: inDirectory(
     'reference',
@@ -38,6 +38,7 @@ const SECTIONS = {
     protocol stdio-protocol vectors units glossary`,
   ),
   Studies: inDirectory('studies', 'benchmarks congestion serf engine-agreement theory dissemination protocols'),
+  Development: inDirectory('development', 'extend long-running-checks writing release'),
   // The decision records follow the order of their index page.
   Design: ['design/README.md', ...linksIn('design/README.md').map((name) => `design/${name}`)],
 };

@@ -1,5 +1,5 @@
 // Builds the npm, Python and Go packages from the working tree into release/, with the version in package.json. Then
-// installs each package in an empty directory and runs its README example. CONTRIBUTING.md explains how to publish.
+// installs each package in an empty directory and runs its README example. See docs/development/release.md.
 //
 //   node scripts/release/main.mjs      requires `make build venv`
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

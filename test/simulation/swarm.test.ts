@@ -1,4 +1,4 @@
-// The swarm simulation of a cluster. "The swarm simulation" in CONTRIBUTING.md explains how to run and debug it.
+// The swarm simulation of a cluster. docs/development/long-running-checks.md explains how to run and debug it.
 
 import { describe, expect, test } from 'vitest';
 import { replayHint, seeds } from '../support/seeds.js';

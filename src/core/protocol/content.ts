@@ -17,7 +17,7 @@ interface AttributeDefinition {
   readonly characters: string;
 }
 
-/** The attributes of a message, by their names in the API. CONTRIBUTING.md explains how to add one. */
+/** The attributes of a message, by their names in the API. docs/development/extend.md explains how to add one. */
 export const CONTENT_ATTRIBUTES = {
   // Characters such as `*`, `>` and `,` are reserved for patterns and lists.
   topic: {

@@ -64,7 +64,7 @@ async function createVirtualEnv(commands: string): Promise<string> {
  */
 async function runProject(heading: string, language: string) {
   const section = readSection(heading);
-  const [, fileName] = /^Create `(.+)`:$/m.exec(section) ?? [];
+  const [, fileName] = /^Create `(.+?)`/m.exec(section) ?? [];
   if (fileName === undefined) throw new Error(`section "${heading}" does not name the file to create`);
   const project = join(directory.path, language);
   mkdirSync(project);
@@ -72,8 +72,9 @@ async function runProject(heading: string, language: string) {
   return runShell(project, `set -e\n${await shareVirtualEnv(joinBlocks(section, 'sh'))}`);
 }
 
-function maskVaryingFields(json: string): string {
-  return json.replaceAll(/"(resumeToken|acceptTime)": ?"[^"]+"/g, '"$1": "…"');
+/** Masks the fields that vary between runs, and removes white space because the pages format JSON compactly. */
+function normalize(json: string): string {
+  return json.replaceAll(/"(resumeToken|acceptTime)": ?"[^"]+"/g, '"$1": "…"').replaceAll(/\s/g, '');
 }
 
 describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
@@ -89,7 +90,7 @@ describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
     );
     const { status, stdout, output } = await runShell(ROOT, `${cleanup}\n${commands}`);
     const responses = stdout.slice(stdout.search(/^\{$/m)); // Skips the output of the installation.
-    expect(maskVaryingFields(responses), output).toBe(maskVaryingFields(joinBlocks(section, 'json')));
+    expect(normalize(responses), output).toBe(normalize(joinBlocks(section, 'json')));
     expect(status, output).toBe(0);
   });
 
@@ -125,7 +126,6 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('grpc
       symlinkSync(PROGRAM, join(project, 'peerster'));
       const setup = `PATH='${project}:${dirname(ensureGrpcurl())}':$PATH; trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
       const { status, stdout, output } = await runShell(project, `${setup}\n${joinBlocks(page, 'sh')}`);
-      const normalize = (text: string) => maskVaryingFields(text).replaceAll(/\s/g, '');
       expect(normalize(stdout), output).toBe(normalize(joinBlocks(page, '(?:json|text)')));
       expect(status, output).toBe(0);
     },
