@@ -28,33 +28,38 @@ which the two systems alternate. There are three runs by default. The better val
 
 ${formatFailureTable(results)}
 
-**The systems give different guarantees, which explains the difference.**
+**The systems give different guarantees.** Values that are not comparable for that reason are never bold.
 
-- **Order.** JetStream uses Raft to put all messages of a stream in one order, so it must elect a leader before it
-  continues. Peerster orders messages only per origin and has no leader. Two watchers can see the messages of different
-  nodes interleaved differently.
+- **Order.** JetStream uses Raft to put all messages of a stream in one order. After SIGKILL, it waits for an election
+  timeout of 4 to 9 s; a leader that stops gracefully steps down first. Peerster orders messages only per origin, so a
+  node can request a missing message from any neighbor. Two watchers can see different origins interleaved differently.
 - **Acknowledgments.** Both systems acknowledge a message when three servers have written it, without waiting for a disk
-  sync. Neither can do that while three of five servers are frozen. In the last scenario, Peerster acknowledges a message
-  when one node has it, which is its default. Such a message is lost if that node's disk is lost before a peer has it.
+  sync. For that, Peerster runs with \`--sync=interval\` instead of its default, \`always\`. Neither system can do so while
+  three of five servers are frozen.
+- **Local acknowledgments.** In the last scenario, Peerster acknowledges a message when one node has it, as it does by
+  default. The message is lost if that machine crashes or loses its disk before a peer has it. NATS also has weaker
+  options, which are not measured here: a stream with one replica, and core NATS, which stores nothing.
 - **Deliveries.** JetStream delivers only messages that a majority has stored. Peerster delivers a message as soon as it
-  arrives, even if the call later fails. Once a node has detected that too few peers remain, it rejects calls that ask
-  for three replicas. In both systems, a call that has timed out may still have published its message.
+  arrives, even if the call later fails. That is the only reason for its shorter pause with three replicas during the
+  freeze. In both systems, a call that has timed out may still have published its message.
 
 The metrics and faults are defined as follows:
 
 - **Longest pause** is the longest time without a delivery after the fault begins, including the recovery. It cannot be
   less than the 20 ms between publications.
 - **Failed calls** returned an error or took more than one second. The publisher starts 500 calls during the fault, and
-  adds no retries to those of the client library.
+  adds no retries to those of the client library. The NATS client retries for 500 ms if the stream has no leader. A
+  publisher that retried for longer would turn these failures into delays, and JetStream's line in the chart would recover.
 - **Time to catch up** runs from the restart or resumption until the affected servers have stored a message that was
-  published after that moment, and therefore all earlier messages. It includes the startup of a killed process, and is
-  polled every 50 ms.
+  published after that moment. It includes the startup of a killed process, and is accurate only to the polling interval
+  of 50 ms. A system that has rejected calls during the fault has fewer messages to fetch.
 - **The relay** is the server from which the watcher's server receives the messages. For JetStream, that is the leader,
   so its first two scenarios show the same runs, as do its last two. Five Peerster members are normally all neighbors.
   This scenario omits the link between the two clients' nodes, and kills the node that relayed the last message.
 - **The frozen servers** receive SIGSTOP, and include the leader or the seed.
 
-The clients' own servers never fail, so the results do not include a client's failover to another server.`;
+The clients' own servers never fail, so the results do not include a client's failover to another server, or the
+loss of the Peerster node that has published the messages.`;
 }
 
 function formatHealthyCluster(results: Results): string {
@@ -67,7 +72,8 @@ The 100 watchers are spread evenly over the servers, each with its own connectio
 receives every message once, unchanged and in the order of its sender.
 
 Each cell shows the median and the range of the alternating runs, of which there are three by default. The ratio is
-Peerster ÷ JetStream within one round. The better value is bold if the ranges do not overlap.
+Peerster ÷ JetStream within one round. The better value is bold if the ranges do not overlap. The runs are consecutive, so
+the ranges understate the variation. Ratios from separate measurements have differed by a factor of two or more.
 
 ${formatWorkloadTables(results)}
 

@@ -9,6 +9,7 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   // A node takes more than a second to detect a failed neighbor. Deliveries and calls must not wait for that.
+  // These guards are absolute times, because they separate one protocol timeout from another.
   'failures.leader.pause.peerster': { atMost: 500 },
   'failures.leader.failed.peerster': { atMost: 0 },
   'failures.relay.pause.peerster': { atMost: 500 },
@@ -17,10 +18,15 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'failures.other.failed.peerster': { atMost: 0 },
   'failures.freeze-local.pause.peerster': { atMost: 500 },
   'failures.freeze-local.failed.peerster': { atMost: 0 },
+  // A call that asks for three replicas must fail while only two nodes run.
+  'failures.freeze.failed.peerster': { atLeast: 400 },
   'failures.relay.catch-up.peerster': { atMost: 3_000 },
   'failures.freeze.catch-up.peerster': { atMost: 4_000 },
 
   // These guards follow the measurements. The goals are 1.2 for the rate, 0.8 for CPU time and 1.5 for latency.
+  'jetstream.base.rate.ratio': { atLeast: 0.25 },
+  'jetstream.disk.rate.ratio': { atLeast: 0.2 },
+  'jetstream.disk.latency.ratio': { atMost: 10 },
   'jetstream.long.rate.ratio': { atLeast: 0.4 },
   'jetstream.long.cpu.ratio': { atMost: 2 },
   'jetstream.long.latency.ratio': { atMost: 5 },

@@ -11,20 +11,21 @@ import { SYSTEM_NAMES, SYSTEMS } from '../measurements/jetstream-driver.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
-export const FAILURE_CHART_TITLE = 'Messages delivered when the server that relays them to the watcher is killed';
+export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or JetStream's leader is killed";
 /** Time at which the killed server restarts. Equals `faultDuration` in bench/jetstream/faults.go. */
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
 
 /** The rows of the README's table. Each ID lacks the name of the system. */
 const README_ROWS = [
-  { id: 'failures.relay.pause', label: 'Pause when the relay or leader is killed (ms)' },
-  { id: 'failures.relay.catch-up', label: 'Time for that server to catch up (ms)' },
-  { id: 'failures.freeze-local.failed', label: 'Failed calls when three servers freeze for 10 s\\*' },
-  { id: 'jetstream.disk.rate', label: '100-byte messages per second' },
-  { id: 'jetstream.large.rate', label: '4 kB messages per second, in memory\\*' },
-  { id: 'jetstream.disk.latency', label: 'Latency (ms)' },
+  { id: 'failures.relay.pause', label: 'Pause if the relay or leader is killed (ms)' },
+  { id: 'failures.other.pause', label: 'Pause if another server is killed (ms)' },
+  { id: 'failures.relay.catch-up', label: 'Time for a killed server to catch up (ms)' },
+  { id: 'jetstream.disk.rate', label: '100-byte messages per second, in batches' },
+  { id: 'jetstream.disk.latency', label: 'Latency of one message (ms)' },
 ];
+/** Matches the rows that have no winner, because the two values come with different guarantees. */
+const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.pause)/;
 
 export function formatReadmeTable(results: Results): string {
   const rows = README_ROWS.map(({ id, label }) => [label, ...formatPair(results, id)]);
@@ -97,7 +98,7 @@ function formatPair(results: Results, id: string): string[] {
     const other = rows[1 - index];
     if (row === undefined || other === undefined) return 'not measured';
     const isBetter = isHigherBetter ? row.min > other.max : row.max < other.min;
-    return isBetter ? `**${formatRange(row)}**` : formatRange(row);
+    return isBetter && !INCOMPARABLE_ROWS.test(id) ? `**${formatRange(row)}**` : formatRange(row);
   });
 }
 

@@ -17,7 +17,7 @@ const JOBS = {
 
 /**
  * The scenarios, each with its job for both systems. JetStream needs fewer jobs, because its leader is also its relay
- * and because it always waits for three replicas.
+ * and because a stream with five replicas always waits for three.
  */
 export const SCENARIOS = [
   {

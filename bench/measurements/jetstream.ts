@@ -23,7 +23,7 @@ const ON_DISK = { disk: true, replicas: 3 };
 /** Each workload differs from the first only in the factors that its label names. */
 export const WORKLOADS: readonly Workload[] = [
   { name: 'base', label: '20,000 messages of 100 bytes', flags: {} },
-  { name: 'disk', label: 'On disk', flags: ON_DISK },
+  { name: 'disk', label: 'On disk, three acknowledgments', flags: ON_DISK },
   { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, measuresMemory: true },
   { name: 'publishers', label: 'Five publishers', flags: { publishers: 5 } },
   { name: 'watchers', label: '100 watchers', flags: { watchers: 20 } },
@@ -32,7 +32,7 @@ export const WORKLOADS: readonly Workload[] = [
   { name: 'long', label: '100,000 messages', flags: { messages: 100_000 }, measuresMemory: true },
   {
     name: 'long-disk',
-    label: '100,000 messages, on disk',
+    label: '100,000 messages, on disk, three acknowledgments',
     flags: { messages: 100_000, ...ON_DISK },
     measuresMemory: true,
   },
