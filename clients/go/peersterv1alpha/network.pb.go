@@ -2542,9 +2542,12 @@ type CreateNetworkRequest struct {
 	// Optional. The initial tags of every node. Requires `join` or `membership`.
 	Tags map[string]string `protobuf:"bytes,24,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`.
-	Encrypted     bool `protobuf:"varint,25,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Encrypted bool `protobuf:"varint,25,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	// Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
+	// deleted with the network. By default, all networks share the server's working directory.
+	PrivateDirectory bool `protobuf:"varint,26,opt,name=private_directory,json=privateDirectory,proto3" json:"private_directory,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *CreateNetworkRequest) Reset() {
@@ -2763,6 +2766,13 @@ func (x *CreateNetworkRequest) GetTags() map[string]string {
 func (x *CreateNetworkRequest) GetEncrypted() bool {
 	if x != nil {
 		return x.Encrypted
+	}
+	return false
+}
+
+func (x *CreateNetworkRequest) GetPrivateDirectory() bool {
+	if x != nil {
+		return x.PrivateDirectory
 	}
 	return false
 }
@@ -9618,7 +9628,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xeb\t\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x98\n" +
+	"\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -9647,7 +9658,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"membership\x18\x17 \x01(\bR\n" +
 	"membership\x12D\n" +
 	"\x04tags\x18\x18 \x03(\v20.peerster.v1alpha.CreateNetworkRequest.TagsEntryR\x04tags\x12\x1c\n" +
-	"\tencrypted\x18\x19 \x01(\bR\tencrypted\x1a;\n" +
+	"\tencrypted\x18\x19 \x01(\bR\tencrypted\x12+\n" +
+	"\x11private_directory\x18\x1a \x01(\bR\x10privateDirectory\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +

@@ -1316,6 +1316,11 @@ export interface CreateNetworkRequest {
   tags: { [key: string]: string };
   /** Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`. */
   encrypted: boolean;
+  /**
+   * Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
+   * deleted with the network. By default, all networks share the server's working directory.
+   */
+  privateDirectory: boolean;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -5567,6 +5572,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     membership: false,
     tags: {},
     encrypted: false,
+    privateDirectory: false,
   };
 }
 
@@ -5651,6 +5657,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     });
     if (message.encrypted !== false) {
       writer.uint32(200).bool(message.encrypted);
+    }
+    if (message.privateDirectory !== false) {
+      writer.uint32(208).bool(message.privateDirectory);
     }
     return writer;
   },
@@ -5877,6 +5886,14 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.encrypted = reader.bool();
             continue;
           }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.privateDirectory = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5974,6 +5991,11 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         )
         : {},
       encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
+      privateDirectory: isSet(object.privateDirectory)
+        ? globalThis.Boolean(object.privateDirectory)
+        : isSet(object.private_directory)
+        ? globalThis.Boolean(object.private_directory)
+        : false,
     };
   },
 
@@ -6069,6 +6091,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.encrypted !== false) {
       obj.encrypted = message.encrypted;
     }
+    if (message.privateDirectory !== false) {
+      obj.privateDirectory = message.privateDirectory;
+    }
     return obj;
   },
 
@@ -6152,6 +6177,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
       {},
     );
     message.encrypted = object.encrypted ?? false;
+    message.privateDirectory = object.privateDirectory ?? false;
     return message;
   },
 };
