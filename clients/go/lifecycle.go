@@ -64,7 +64,7 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	memory := memoryFor(options)
 	switch {
 	case n.network != nil:
-		request := &npb.RestartNodesRequest{Network: n.network.name, Nodes: Select(n.Name()), Memory: memory, CrashFirst: true}
+		request := &npb.RestartNodesRequest{Network: n.network.name, Nodes: Select(n.Name()), Memory: memory}
 		_, err := n.network.RPC.RestartNodes(ctx, request)
 		return wrap(err)
 	case n.process == nil:

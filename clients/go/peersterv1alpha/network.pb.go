@@ -3804,7 +3804,7 @@ func (x *CrashNodesRequest) GetNodes() *NodeSelection {
 // Response message for NetworkService.CrashNodes.
 type CrashNodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the selected nodes, including any that were already down.
+	// The names of the nodes that this call stopped.
 	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3855,10 +3855,7 @@ type RestartNodesRequest struct {
 	// Required. The nodes to restart.
 	Nodes *NodeSelection `protobuf:"bytes,2,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	// Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST on every engine.
-	Memory NodeMemory `protobuf:"varint,3,opt,name=memory,proto3,enum=peerster.v1alpha.NodeMemory" json:"memory,omitempty"`
-	// Optional. If true, selected nodes that are up or paused are crashed and then restarted. Unlike a separate call to
-	// CrashNodes, this leaves the nodes running if the restart is rejected. A retry restarts the nodes again.
-	CrashFirst    bool `protobuf:"varint,4,opt,name=crash_first,json=crashFirst,proto3" json:"crash_first,omitempty"`
+	Memory        NodeMemory `protobuf:"varint,3,opt,name=memory,proto3,enum=peerster.v1alpha.NodeMemory" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3912,13 +3909,6 @@ func (x *RestartNodesRequest) GetMemory() NodeMemory {
 		return x.Memory
 	}
 	return NodeMemory_NODE_MEMORY_UNSPECIFIED
-}
-
-func (x *RestartNodesRequest) GetCrashFirst() bool {
-	if x != nil {
-		return x.CrashFirst
-	}
-	return false
 }
 
 // Response message for NetworkService.RestartNodes.
@@ -4025,7 +4015,7 @@ func (x *PauseNodesRequest) GetNodes() *NodeSelection {
 // Response message for NetworkService.PauseNodes.
 type PauseNodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the selected nodes, including any that were already paused.
+	// The names of the nodes that this call paused.
 	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4126,7 +4116,7 @@ func (x *ResumeNodesRequest) GetNodes() *NodeSelection {
 // Response message for NetworkService.ResumeNodes.
 type ResumeNodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the selected nodes, including any that were already running.
+	// The names of the nodes that this call resumed.
 	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9734,13 +9724,11 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x125\n" +
 	"\x05nodes\x18\x02 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\"*\n" +
 	"\x12CrashNodesResponse\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"\xbd\x01\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"\x9c\x01\n" +
 	"\x13RestartNodesRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x125\n" +
 	"\x05nodes\x18\x02 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\x124\n" +
-	"\x06memory\x18\x03 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\x12\x1f\n" +
-	"\vcrash_first\x18\x04 \x01(\bR\n" +
-	"crashFirst\"K\n" +
+	"\x06memory\x18\x03 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"K\n" +
 	"\x14RestartNodesResponse\x123\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkNodeR\x05nodes\"d\n" +
 	"\x11PauseNodesRequest\x12\x18\n" +

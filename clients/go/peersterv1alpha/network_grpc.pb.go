@@ -135,34 +135,32 @@ type NetworkServiceClient interface {
 	RemoveNodes(ctx context.Context, in *RemoveNodesRequest, opts ...grpc.CallOption) (*RemoveNodesResponse, error)
 	// Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 	//
-	// Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-	// new nodes on every call.
-	CrashNodes(ctx context.Context, in *CrashNodesRequest, opts ...grpc.CallOption) (*CrashNodesResponse, error)
-	// Restarts nodes that have crashed.
+	// Errors:
 	//
-	// By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-	// set.
+	// - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
+	CrashNodes(ctx context.Context, in *CrashNodesRequest, opts ...grpc.CallOption) (*CrashNodesResponse, error)
+	// Restarts nodes. Nodes that are up or paused are crashed first.
+	//
+	// By default, the nodes lose their in-memory state.
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
 	//   - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
 	//     as a process. No node is changed.
 	RestartNodes(ctx context.Context, in *RestartNodesRequest, opts ...grpc.CallOption) (*RestartNodesResponse, error)
 	// Suspends nodes until ResumeNodes is called.
 	//
-	// Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-	// paused are unaffected.
+	// Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+	// - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
 	PauseNodes(ctx context.Context, in *PauseNodesRequest, opts ...grpc.CallOption) (*PauseNodesResponse, error)
-	// Resumes paused nodes. Nodes that are already up are unaffected.
+	// Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+	// - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
 	ResumeNodes(ctx context.Context, in *ResumeNodesRequest, opts ...grpc.CallOption) (*ResumeNodesResponse, error)
 	// Adds links between nodes. The two nodes of each link become peers of each other.
 	//
@@ -177,6 +175,7 @@ type NetworkServiceClient interface {
 	// Errors:
 	//
 	// - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+	// - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
 	RemoveLinks(ctx context.Context, in *RemoveLinksRequest, opts ...grpc.CallOption) (*RemoveLinksResponse, error)
 	// Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
 	//
@@ -678,34 +677,32 @@ type NetworkServiceServer interface {
 	RemoveNodes(context.Context, *RemoveNodesRequest) (*RemoveNodesResponse, error)
 	// Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 	//
-	// Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-	// new nodes on every call.
-	CrashNodes(context.Context, *CrashNodesRequest) (*CrashNodesResponse, error)
-	// Restarts nodes that have crashed.
+	// Errors:
 	//
-	// By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-	// set.
+	// - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
+	CrashNodes(context.Context, *CrashNodesRequest) (*CrashNodesResponse, error)
+	// Restarts nodes. Nodes that are up or paused are crashed first.
+	//
+	// By default, the nodes lose their in-memory state.
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
 	//   - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
 	//     as a process. No node is changed.
 	RestartNodes(context.Context, *RestartNodesRequest) (*RestartNodesResponse, error)
 	// Suspends nodes until ResumeNodes is called.
 	//
-	// Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-	// paused are unaffected.
+	// Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+	// - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
 	PauseNodes(context.Context, *PauseNodesRequest) (*PauseNodesResponse, error)
-	// Resumes paused nodes. Nodes that are already up are unaffected.
+	// Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+	// - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
 	ResumeNodes(context.Context, *ResumeNodesRequest) (*ResumeNodesResponse, error)
 	// Adds links between nodes. The two nodes of each link become peers of each other.
 	//
@@ -720,6 +717,7 @@ type NetworkServiceServer interface {
 	// Errors:
 	//
 	// - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+	// - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
 	RemoveLinks(context.Context, *RemoveLinksRequest) (*RemoveLinksResponse, error)
 	// Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
 	//

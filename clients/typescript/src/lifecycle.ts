@@ -52,7 +52,7 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
   return {
     isInNetwork: true,
     kill: (options) => rpc.crashNodes(request, options),
-    restart: async (options) => (await restartNodes(rpc, { ...request, crashFirst: true }, options))[0]?.gossipAddress,
+    restart: async (options) => (await restartNodes(rpc, request, options))[0]?.gossipAddress,
     pause: (options) => rpc.pauseNodes(request, options),
     resume: (options) => rpc.resumeNodes(request, options),
   };
@@ -64,7 +64,7 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
  */
 export async function restartNodes(
   rpc: NetworkServiceClient,
-  request: { readonly network: string; readonly nodes: DeepPartial<NodeSelection>; readonly crashFirst?: boolean },
+  request: { readonly network: string; readonly nodes: DeepPartial<NodeSelection> },
   { keepMemory = false, ...options }: RestartOptions,
 ): Promise<readonly NetworkNode[]> {
   const memory = keepMemory ? NodeMemory.NODE_MEMORY_KEPT : NodeMemory.NODE_MEMORY_LOST;

@@ -99,6 +99,8 @@ export interface EngineOptions {
    * clients cannot bypass it. The option has no effect on external programs.
    */
   readonly hasPrivateNodes?: boolean | undefined;
+  /** Whether nodes on real sockets share and download files in a temporary directory instead of the working directory. */
+  readonly hasPrivateDirectory?: boolean | undefined;
   /**
    * Behavior of the disks on which nodes persist their logs. If unset, logs are not persisted. Only the emulated engine
    * simulates disk faults.

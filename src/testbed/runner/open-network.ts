@@ -31,7 +31,14 @@ import { type FirstFailure, ScenarioRunner } from './scenario-runner.js';
 interface OpenNetworkOptions
   extends Pick<
     EngineOptions,
-    'audit' | 'shouldCountPackets' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'setUp'
+    | 'audit'
+    | 'shouldCountPackets'
+    | 'programStarter'
+    | 'uiPort'
+    | 'hasPrivateNodes'
+    | 'hasPrivateDirectory'
+    | 'loop'
+    | 'setUp'
   > {
   /** Overrides the scenario's engine. */
   readonly engine?: EngineKind;

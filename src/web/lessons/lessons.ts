@@ -167,7 +167,6 @@ workload: { from: ann, once: 500 ms, text: remember me }
       answers: ['Nothing', 'Her own message'],
       onAnswer: async ({ session: { api, name: network } }) => {
         const nodes = { names: ['ann'] };
-        await api.networks.crashNodes({ network, nodes });
         await api.networks.restartNodes({ network, nodes, memory: NodeMemory.LOST });
       },
       isComplete: ({ model }) =>

@@ -83,7 +83,7 @@ test('a resumed watch of all nodes reports a lost log until the client has read 
   await node('n1').sendMessage({ text: 'a' });
   await networks.awaitConverged({});
   const saved = (await read(node('*'), 2, { fromBeginning: true })).at(-1)?.resumeToken ?? '';
-  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_LOST, crashFirst: true });
+  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   await networks.awaitConverged({});
   const { resumeToken } = await stepReader(node('*').watchRumors({ resumeToken: saved })).next();
   const [reset] = await read(node('*'), 1, { resumeToken, filter });

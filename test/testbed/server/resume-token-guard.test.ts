@@ -43,7 +43,7 @@ describe.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGI
     const { networks, node } = await startTestServer();
     await networks.createNetwork(request);
     const { resumeToken = '' } = (await call(node('n1'))) ?? {};
-    await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST, crashFirst: true });
+    await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
     const { event } = await stepReader(node('n1').watchRumors({ resumeToken })).next();
     expect(event).toMatchObject({ $case: 'subscribed', value: { logReset: true } });
   });

@@ -43,7 +43,7 @@ test.each([0, 0.2])('changed tags have reached every member at a loss rate of %d
 
 test('every member lists the new epoch of a node that restarted before its failure was detected', async () => {
   const { networks, node, converge, viewsOf } = await startCluster();
-  await networks.restartNodes({ nodes: { names: ['n2'] }, crashFirst: true });
+  await networks.restartNodes({ nodes: { names: ['n2'] } });
   await converge();
   const { epoch } = (await node('n2').listMembers({})).members[1] ?? {};
   for (const view of await viewsOf('n2')) expect(view).toMatchObject({ epoch, state: MemberState.MEMBER_STATE_ALIVE });

@@ -219,7 +219,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'restart',
     group: FAULT_INJECTION,
-    summary: 'restart crashed nodes',
+    summary: 'restart nodes, crashing them first if they are running',
     args: NODES_ARGUMENT,
     options: [
       new Option('--memory <mode>', 'whether the nodes keep or lose their state')

@@ -1512,7 +1512,7 @@ export interface CrashNodesRequest {
 
 /** Response message for NetworkService.CrashNodes. */
 export interface CrashNodesResponse {
-  /** The names of the selected nodes, including any that were already down. */
+  /** The names of the nodes that this call stopped. */
   names: string[];
 }
 
@@ -1526,11 +1526,6 @@ export interface RestartNodesRequest {
     | undefined;
   /** Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST on every engine. */
   memory: NodeMemory;
-  /**
-   * Optional. If true, selected nodes that are up or paused are crashed and then restarted. Unlike a separate call to
-   * CrashNodes, this leaves the nodes running if the restart is rejected. A retry restarts the nodes again.
-   */
-  crashFirst: boolean;
 }
 
 /** Response message for NetworkService.RestartNodes. */
@@ -1549,7 +1544,7 @@ export interface PauseNodesRequest {
 
 /** Response message for NetworkService.PauseNodes. */
 export interface PauseNodesResponse {
-  /** The names of the selected nodes, including any that were already paused. */
+  /** The names of the nodes that this call paused. */
   names: string[];
 }
 
@@ -1563,7 +1558,7 @@ export interface ResumeNodesRequest {
 
 /** Response message for NetworkService.ResumeNodes. */
 export interface ResumeNodesResponse {
-  /** The names of the selected nodes, including any that were already running. */
+  /** The names of the nodes that this call resumed. */
   names: string[];
 }
 
@@ -8079,7 +8074,7 @@ export const CrashNodesResponse: MessageFns<CrashNodesResponse> = {
 };
 
 function createBaseRestartNodesRequest(): RestartNodesRequest {
-  return { network: "", nodes: undefined, memory: 0, crashFirst: false };
+  return { network: "", nodes: undefined, memory: 0 };
 }
 
 export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
@@ -8092,9 +8087,6 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
     }
     if (message.memory !== 0) {
       writer.uint32(24).int32(message.memory);
-    }
-    if (message.crashFirst !== false) {
-      writer.uint32(32).bool(message.crashFirst);
     }
     return writer;
   },
@@ -8136,14 +8128,6 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
             message.memory = reader.int32() as any;
             continue;
           }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.crashFirst = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8161,11 +8145,6 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       nodes: isSet(object.nodes) ? NodeSelection.fromJSON(object.nodes) : undefined,
       memory: isSet(object.memory) ? nodeMemoryFromJSON(object.memory) : 0,
-      crashFirst: isSet(object.crashFirst)
-        ? globalThis.Boolean(object.crashFirst)
-        : isSet(object.crash_first)
-        ? globalThis.Boolean(object.crash_first)
-        : false,
     };
   },
 
@@ -8180,9 +8159,6 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
     if (message.memory !== 0) {
       obj.memory = nodeMemoryToJSON(message.memory);
     }
-    if (message.crashFirst !== false) {
-      obj.crashFirst = message.crashFirst;
-    }
     return obj;
   },
 
@@ -8196,7 +8172,6 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
       ? NodeSelection.fromPartial(object.nodes)
       : undefined;
     message.memory = object.memory ?? 0;
-    message.crashFirst = object.crashFirst ?? false;
     return message;
   },
 };
@@ -17423,8 +17398,9 @@ export const NetworkServiceDefinition = {
     /**
      * Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
      *
-     * Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-     * new nodes on every call.
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
      */
     crashNodes: {
       name: "CrashNodes",
@@ -17435,14 +17411,12 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Restarts nodes that have crashed.
+     * Restarts nodes. Nodes that are up or paused are crashed first.
      *
-     * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-     * set.
+     * By default, the nodes lose their in-memory state.
      *
      * Errors:
      *
-     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
      * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
      *   as a process. No node is changed.
      */
@@ -17457,12 +17431,11 @@ export const NetworkServiceDefinition = {
     /**
      * Suspends nodes until ResumeNodes is called.
      *
-     * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-     * paused are unaffected.
+     * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
      *
      * Errors:
      *
-     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+     * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
      */
     pauseNodes: {
       name: "PauseNodes",
@@ -17473,11 +17446,11 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Resumes paused nodes. Nodes that are already up are unaffected.
+     * Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
      *
      * Errors:
      *
-     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+     * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
      */
     resumeNodes: {
       name: "ResumeNodes",
@@ -17510,6 +17483,7 @@ export const NetworkServiceDefinition = {
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+     * - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
      */
     removeLinks: {
       name: "RemoveLinks",
@@ -17862,22 +17836,21 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
    * Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
    *
-   * Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-   * new nodes on every call.
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
    */
   crashNodes(
     request: CrashNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CrashNodesResponse>>;
   /**
-   * Restarts nodes that have crashed.
+   * Restarts nodes. Nodes that are up or paused are crashed first.
    *
-   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-   * set.
+   * By default, the nodes lose their in-memory state.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
    * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
    *   as a process. No node is changed.
    */
@@ -17888,23 +17861,22 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
    * Suspends nodes until ResumeNodes is called.
    *
-   * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-   * paused are unaffected.
+   * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+   * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
    */
   pauseNodes(
     request: PauseNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<PauseNodesResponse>>;
   /**
-   * Resumes paused nodes. Nodes that are already up are unaffected.
+   * Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+   * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
    */
   resumeNodes(
     request: ResumeNodesRequest,
@@ -17926,6 +17898,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+   * - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
    */
   removeLinks(
     request: RemoveLinksRequest,
@@ -18185,22 +18158,21 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   /**
    * Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
    *
-   * Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-   * new nodes on every call.
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
    */
   crashNodes(
     request: DeepPartial<CrashNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CrashNodesResponse>;
   /**
-   * Restarts nodes that have crashed.
+   * Restarts nodes. Nodes that are up or paused are crashed first.
    *
-   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-   * set.
+   * By default, the nodes lose their in-memory state.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
    * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
    *   as a process. No node is changed.
    */
@@ -18211,23 +18183,22 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   /**
    * Suspends nodes until ResumeNodes is called.
    *
-   * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-   * paused are unaffected.
+   * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+   * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
    */
   pauseNodes(
     request: DeepPartial<PauseNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<PauseNodesResponse>;
   /**
-   * Resumes paused nodes. Nodes that are already up are unaffected.
+   * Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+   * - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
    */
   resumeNodes(
     request: DeepPartial<ResumeNodesRequest>,
@@ -18249,6 +18220,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+   * - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
    */
   removeLinks(
     request: DeepPartial<RemoveLinksRequest>,

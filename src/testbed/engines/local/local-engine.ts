@@ -60,7 +60,7 @@ export class LocalEngine extends SocketEngine {
         memoryLimitBytes: memory,
         strategy,
         gossipAddress,
-        directories: { data },
+        directories: { data, ...init.files },
         forgetPeers: true,
         connections: createConnections(this, init.node, { link: (other) => this.linkForStrategy(init.node, other) }),
       }),

@@ -114,7 +114,7 @@ export function buildNodeFlags(
   tokenFile: string | undefined,
   gossipAddress = '127.0.0.1:0',
 ): readonly string[] {
-  const { name, cluster, clusterKey, peers, seed, strategy, data, settings: requested } = init;
+  const { name, cluster, clusterKey, peers, seed, strategy, data, files, settings: requested } = init;
   return [
     `--name=${name}`,
     '--ui-port=0',
@@ -129,6 +129,7 @@ export function buildNodeFlags(
     ...(clusterKey === undefined ? [] : [`--cluster-key=${clusterKey}`]),
     ...(tokenFile === undefined ? [] : [`--token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`--data=${data}`, '--forget-peers']),
+    ...(files === undefined ? [] : [`--shared=${files.shared}`, `--downloads=${files.downloads}`]),
   ];
 }
 

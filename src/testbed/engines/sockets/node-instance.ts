@@ -24,6 +24,8 @@ export interface NodeInit extends NodeConfig {
   readonly previousAddress: string | undefined;
   /** The node's data directory, or undefined if the log is not persisted. */
   readonly data: string | undefined;
+  /** The directories for shared files and downloads. By default, they are in the working directory. */
+  readonly files?: { readonly shared: string; readonly downloads: string } | undefined;
   /**
    * Called for each rumor or simple message that the node accepts. `via` is the sending peer, or undefined at the
    * origin. `at` is a network time in milliseconds.

@@ -513,6 +513,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       time,
       previousAddress: slot.instance?.gossipAddress,
       data: this.directories.dataOf(slot.scenarioNode.name),
+      files: this.directories.files,
       clusterKey: this.options.encrypted === true ? this.directories.clusterKey : undefined,
       peers: [...slot.neighbors].map((other) => this.addressOf(other, node)),
       links: socketLinks,
@@ -765,7 +766,7 @@ const REMOVE_OPTIONS = { recursive: true, force: true, maxRetries: 5 };
 class NodeDirectories {
   private root: string | undefined;
 
-  constructor(private readonly options: Pick<EngineOptions, 'storage'>) {}
+  constructor(private readonly options: Pick<EngineOptions, 'storage' | 'hasPrivateDirectory'>) {}
 
   /** A temporary directory that is created on first use and removed when the network closes. */
   get temporary(): string {
@@ -777,6 +778,13 @@ class NodeDirectories {
     const file = join(this.temporary, '.cluster.key');
     createClusterKeyFile(file);
     return file;
+  }
+
+  /** The directories for shared files and downloads, if the network has its own. No data directory starts with a dot. */
+  get files(): NodeInit['files'] {
+    if (this.options.hasPrivateDirectory !== true) return undefined;
+    const parent = join(this.temporary, '.files');
+    return { shared: join(parent, '_SharedFiles'), downloads: join(parent, '_Downloads') };
   }
 
   /** Returns a node's data directory, or undefined if the network does not persist logs. */

@@ -1,7 +1,7 @@
 // NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
 // before they change anything.
 
-import { apiError, type ErrorMessageBuilder } from '../../../api/api-error.js';
+import { apiError } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { checkSettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -114,37 +114,30 @@ function assignNames({ engine }: HostedNetwork, requests: readonly api.NewNode[]
   });
 }
 
-/** A node state transition: the target state, the allowed source states, and a hint for nodes in any other state. */
-interface Transition {
-  readonly to: NodeState;
-  readonly from: readonly NodeState[];
-  readonly advice: ErrorMessageBuilder;
-}
+/** The states in which each command can change a node. */
+const SOURCE_STATES = {
+  crash: ['up', 'paused'],
+  pause: ['up'],
+  resume: ['paused'],
+} as const satisfies Record<string, readonly NodeState[]>;
 
-const restartHint: ErrorMessageBuilder = (term) => `use ${term('RestartNodes')} to restart it`;
-const COMMANDS = {
-  remove: { to: 'removed', from: ['up', 'paused', 'down'], advice: () => '' },
-  crash: { to: 'down', from: ['up', 'paused'], advice: () => '' },
-  pause: { to: 'paused', from: ['up'], advice: restartHint },
-  resume: { to: 'up', from: ['paused'], advice: restartHint },
-} as const satisfies Record<string, Transition>;
-const RESTART: Transition = { to: 'up', from: ['down'], advice: (term) => `use ${term('ResumeNodes')} to resume it` };
+type NodeCommand = keyof typeof SOURCE_STATES;
 
 /**
- * Applies a command to the selected nodes. Nodes that are already in the target state are skipped, so the call is safe
- * to retry. Throws UNKNOWN_NODE, INVALID_REQUEST or INVALID_STATE before changing any node.
+ * Applies a command to the selected nodes, and returns the names of the nodes that changed. Throws UNKNOWN_NODE,
+ * INVALID_REQUEST or INVALID_STATE before changing any node.
  */
 export function applyNodeCommand(
   hosted: HostedNetwork,
-  name: keyof typeof COMMANDS,
+  command: NodeCommand | 'remove',
   selection: api.NodeSelection | undefined,
 ): Promise<{ names: string[] }> {
   return hosted.runExclusively(async () => {
-    const { selected, changing } = selectToChange(hosted, selection, COMMANDS[name]);
-    await Promise.all(changing.map((node) => hosted.engine[name](node)));
-    const names = namesOf(hosted.engine, changing);
-    if (names.length > 0) hosted.commands.add(toTimelineCommand({ do: name, nodes: names }));
-    return { names: namesOf(hosted.engine, selected) };
+    const nodes = command === 'remove' ? selectToRemove(hosted, selection) : selectToChange(hosted, selection, command);
+    await Promise.all(nodes.map((node) => hosted.engine[command](node)));
+    const names = namesOf(hosted.engine, nodes);
+    if (names.length > 0) hosted.commands.add(toTimelineCommand({ do: command, nodes: names }));
+    return { names };
   });
 }
 
@@ -153,28 +146,26 @@ function namesOf({ names }: Engine, nodes: readonly number[]): string[] {
 }
 
 /**
- * Restarts crashed nodes, and also running nodes if `crashFirst` is set. Throws UNSUPPORTED or the errors of
- * `applyNodeCommand` before changing any node.
+ * Restarts nodes, and first crashes those that are running. Throws UNSUPPORTED, UNKNOWN_NODE or INVALID_REQUEST before
+ * changing any node.
  */
 export function restartNodes(
   hosted: HostedNetwork,
-  { nodes: selection, memory, crashFirst }: api.RestartNodesRequest,
+  { nodes: selection, memory }: api.RestartNodesRequest,
 ): Promise<api.AddNodesResponse> {
   return hosted.runExclusively(async () => {
     const { engine } = hosted;
-    const transition: Transition = crashFirst ? { ...RESTART, from: ['up', 'paused', 'down'] } : RESTART;
-    const { selected } = selectToChange(hosted, selection, transition);
-    const changing = selected.filter((node) => transition.from.includes(engine.state(node)));
+    const nodes = selectNodes(engine, selection, hosted.random);
     // By default, nodes lose their state, because that is the only kind of restart that all engines support.
     const memoryKind = readRestartMemory(memory, 'lost');
-    if (memoryKind === 'kept') for (const node of changing) engine.checkCanKeepState(node);
-    const running = changing.filter((node) => engine.state(node) !== 'down');
+    if (memoryKind === 'kept') for (const node of nodes) engine.checkCanKeepState(node);
+    const running = nodes.filter((node) => engine.state(node) !== 'down');
     await Promise.all(running.map((node) => engine.crash(node)));
     if (running.length > 0) hosted.commands.add(toTimelineCommand({ do: 'crash', nodes: namesOf(engine, running) }));
-    await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
-    if (changing.length > 0)
-      hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
-    return { nodes: selected.map((node) => toNetworkNodeMessage(engine, node)) };
+    await Promise.all(nodes.map((node) => engine.restart(node, memoryKind)));
+    if (nodes.length > 0)
+      hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, nodes), memory: memoryKind }));
+    return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)) };
   });
 }
 
@@ -191,12 +182,19 @@ export function addLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[
   });
 }
 
-/** Removes links, ignoring those that do not exist. Throws UNKNOWN_NODE or INVALID_REQUEST before removing any link. */
+/** Removes links. Throws UNKNOWN_NODE, INVALID_REQUEST or INVALID_STATE before removing any link. */
 export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
   return hosted.runExclusively(async () => {
     const { engine, commands } = hosted;
-    for (const [at, [a, b]] of readLinkEnds(engine, links).entries()) {
-      if (!engine.areLinked(a, b)) continue;
+    const ends = readLinkEnds(engine, links);
+    const missing = links[ends.findIndex(([a, b]) => !engine.areLinked(a, b))];
+    if (missing !== undefined)
+      throw new PeersterError(
+        'INVALID_STATE',
+        `cannot unlink ${missing.a} and ${missing.b} because they are not linked`,
+      );
+    for (const [at, [a, b]] of ends.entries()) {
+      if (!engine.areLinked(a, b)) continue; // The request lists the link twice.
       await engine.unlink(a, b);
       commands.add({ $case: 'unlink', value: links[at] as api.NetworkLink });
     }
@@ -217,34 +215,42 @@ function checkLinkEnds(a: string, b: string): void {
 }
 
 /**
- * Returns the selected nodes, and the subset of them that is not in the target state yet. If the selection has a
- * `count`, only nodes that can change to the target state are sampled. With `all` or a pattern, nodes in an
- * incompatible state are skipped, unless that would leave no nodes.
+ * Returns the selected nodes that the command can change. If the selection has a `count`, only these nodes are sampled.
+ * Throws INVALID_STATE if the command cannot change a node that is selected by name, or any node at all, because a test
+ * would otherwise pass without the fault that it meant to inject.
  */
 function selectToChange(
   { engine, random }: HostedNetwork,
   selection: api.NodeSelection | undefined,
-  { to, from, advice }: Transition,
-): { readonly selected: readonly number[]; readonly changing: readonly number[] } {
-  const names =
-    selection?.names.filter((name) => to !== 'removed' || !name.split('..').every((end) => isRemoved(engine, end))) ??
-    [];
-  if (selection?.all === false && selection.names.length > 0 && names.length === 0)
-    return { selected: [], changing: [] };
-  const count = selection?.count ?? 0;
-  const found = selectNodes(engine, selection && { ...selection, names, count: 0 }, random);
-  const eligible = found.filter((node) => from.includes(engine.state(node)));
-  const selected = count === 0 ? found : sampleNodes(eligible, count, random);
-  const isCompatible = (node: number): boolean => engine.state(node) === to || from.includes(engine.state(node));
-  const compatible = selected.filter(isCompatible);
+  command: NodeCommand,
+): readonly number[] {
+  const { names = [], all = false, count = 0 } = selection ?? {};
+  const canChange = (node: number): boolean => SOURCE_STATES[command].some((state) => state === engine.state(node));
+  const selected = selectNodes(engine, { names, all, count: 0 }, random);
+  const eligible = selected.filter(canChange);
+  if (count > 0) return sampleNodes(eligible, count, random);
+  const isCleanup = command === 'resume' && (all || names.includes('*'));
   const named = new Set(names.map((name) => engine.find(name)));
-  const incompatible = selected.find((node) => !isCompatible(node) && (named.has(node) || compatible.length === 0));
-  if (incompatible !== undefined)
-    throw apiError(
-      'INVALID_STATE',
-      (term) => `${engine.names[incompatible]} is ${engine.state(incompatible)}; ${advice(term)}`,
-    );
-  return { selected: compatible, changing: compatible.filter((node) => engine.state(node) !== to) };
+  const refused = selected.find((node) => !canChange(node) && (named.has(node) || eligible.length === 0));
+  if (refused === undefined || isCleanup) return eligible;
+  const state = engine.state(refused);
+  throw apiError('INVALID_STATE', (term) => {
+    const problem = `cannot ${command} ${engine.names[refused]} because it is`;
+    if (state === 'down') return `${problem} down; use ${term('RestartNodes')} to restart it`;
+    if (state === 'paused') return `${problem} already paused; use ${term('ResumeNodes')} to resume it`;
+    return `${problem} not paused`;
+  });
+}
+
+/** Returns the selected nodes. Names of nodes that were already removed are ignored, so that removal is idempotent. */
+function selectToRemove(
+  { engine, random }: HostedNetwork,
+  selection: api.NodeSelection | undefined,
+): readonly number[] {
+  const { names = [], all = false, count = 0 } = selection ?? {};
+  const remaining = names.filter((name) => !name.split('..').every((end) => isRemoved(engine, end)));
+  if (!all && names.length > 0 && remaining.length === 0) return [];
+  return selectNodes(engine, { names: remaining, all, count }, random);
 }
 
 function isRemoved(engine: Engine, name: string): boolean {

@@ -140,6 +140,7 @@ async function openHostedNetwork(
     loop: memory.loop,
     audit,
     hasPrivateNodes,
+    hasPrivateDirectory: request.privateDirectory,
   };
   const network = await openNetwork(scenario, options).catch((error: unknown) => {
     remove();

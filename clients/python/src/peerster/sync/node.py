@@ -712,7 +712,6 @@ class Node:
         """
         if self._network_name is not None:
             request = to.restart(self._network_name, to.nodes(self), keep_memory)
-            request.crash_first = True
             for node in (self._call(network_stub(self._channel).RestartNodes, request)).nodes:
                 self._gossip_address = node.gossip_address
             return

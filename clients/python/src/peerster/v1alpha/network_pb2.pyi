@@ -1985,7 +1985,7 @@ class CrashNodesResponse(google.protobuf.message.Message):
     NAMES_FIELD_NUMBER: builtins.int
     @property
     def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The names of the selected nodes, including any that were already down."""
+        """The names of the nodes that this call stopped."""
 
     def __init__(
         self,
@@ -2005,15 +2005,10 @@ class RestartNodesRequest(google.protobuf.message.Message):
     NETWORK_FIELD_NUMBER: builtins.int
     NODES_FIELD_NUMBER: builtins.int
     MEMORY_FIELD_NUMBER: builtins.int
-    CRASH_FIRST_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     memory: global___NodeMemory.ValueType
     """Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST on every engine."""
-    crash_first: builtins.bool
-    """Optional. If true, selected nodes that are up or paused are crashed and then restarted. Unlike a separate call to
-    CrashNodes, this leaves the nodes running if the restart is rejected. A retry restarts the nodes again.
-    """
     @property
     def nodes(self) -> global___NodeSelection:
         """Required. The nodes to restart."""
@@ -2024,10 +2019,9 @@ class RestartNodesRequest(google.protobuf.message.Message):
         network: builtins.str = ...,
         nodes: global___NodeSelection | None = ...,
         memory: global___NodeMemory.ValueType = ...,
-        crash_first: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["crash_first", b"crash_first", "memory", b"memory", "network", b"network", "nodes", b"nodes"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["memory", b"memory", "network", b"network", "nodes", b"nodes"]) -> None: ...
 
 global___RestartNodesRequest = RestartNodesRequest
 
@@ -2085,7 +2079,7 @@ class PauseNodesResponse(google.protobuf.message.Message):
     NAMES_FIELD_NUMBER: builtins.int
     @property
     def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The names of the selected nodes, including any that were already paused."""
+        """The names of the nodes that this call paused."""
 
     def __init__(
         self,
@@ -2130,7 +2124,7 @@ class ResumeNodesResponse(google.protobuf.message.Message):
     NAMES_FIELD_NUMBER: builtins.int
     @property
     def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The names of the selected nodes, including any that were already running."""
+        """The names of the nodes that this call resumed."""
 
     def __init__(
         self,

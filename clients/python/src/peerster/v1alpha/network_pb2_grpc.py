@@ -279,22 +279,21 @@ class NetworkServiceServicer(object):
     def CrashNodes(self, request, context):
         """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
-        Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-        new nodes on every call.
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestartNodes(self, request, context):
-        """Restarts nodes that have crashed.
+        """Restarts nodes. Nodes that are up or paused are crashed first.
 
-        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-        set.
+        By default, the nodes lose their in-memory state.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
         - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
         as a process. No node is changed.
         """
@@ -305,23 +304,22 @@ class NetworkServiceServicer(object):
     def PauseNodes(self, request, context):
         """Suspends nodes until ResumeNodes is called.
 
-        Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-        paused are unaffected.
+        Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+        - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ResumeNodes(self, request, context):
-        """Resumes paused nodes. Nodes that are already up are unaffected.
+        """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+        - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -346,6 +344,7 @@ class NetworkServiceServicer(object):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+        - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -138,22 +138,21 @@ class NetworkServiceStub:
     ]
     """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
-    Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-    new nodes on every call.
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
     """
 
     RestartNodes: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.RestartNodesRequest,
         peerster.v1alpha.network_pb2.RestartNodesResponse,
     ]
-    """Restarts nodes that have crashed.
+    """Restarts nodes. Nodes that are up or paused are crashed first.
 
-    By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-    set.
+    By default, the nodes lose their in-memory state.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
     - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
       as a process. No node is changed.
     """
@@ -164,23 +163,22 @@ class NetworkServiceStub:
     ]
     """Suspends nodes until ResumeNodes is called.
 
-    Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-    paused are unaffected.
+    Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+    - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
     """
 
     ResumeNodes: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.ResumeNodesRequest,
         peerster.v1alpha.network_pb2.ResumeNodesResponse,
     ]
-    """Resumes paused nodes. Nodes that are already up are unaffected.
+    """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+    - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
     """
 
     AddLinks: grpc.UnaryUnaryMultiCallable[
@@ -205,6 +203,7 @@ class NetworkServiceStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+    - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
     """
 
     AddFaults: grpc.UnaryUnaryMultiCallable[
@@ -503,22 +502,21 @@ class NetworkServiceAsyncStub:
     ]
     """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
-    Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-    new nodes on every call.
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
     """
 
     RestartNodes: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.RestartNodesRequest,
         peerster.v1alpha.network_pb2.RestartNodesResponse,
     ]
-    """Restarts nodes that have crashed.
+    """Restarts nodes. Nodes that are up or paused are crashed first.
 
-    By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-    set.
+    By default, the nodes lose their in-memory state.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
     - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
       as a process. No node is changed.
     """
@@ -529,23 +527,22 @@ class NetworkServiceAsyncStub:
     ]
     """Suspends nodes until ResumeNodes is called.
 
-    Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-    paused are unaffected.
+    Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+    - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
     """
 
     ResumeNodes: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.ResumeNodesRequest,
         peerster.v1alpha.network_pb2.ResumeNodesResponse,
     ]
-    """Resumes paused nodes. Nodes that are already up are unaffected.
+    """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+    - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
     """
 
     AddLinks: grpc.aio.UnaryUnaryMultiCallable[
@@ -570,6 +567,7 @@ class NetworkServiceAsyncStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+    - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
     """
 
     AddFaults: grpc.aio.UnaryUnaryMultiCallable[
@@ -886,8 +884,9 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1alpha.network_pb2.CrashNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.CrashNodesResponse]]:
         """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
-        Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
-        new nodes on every call.
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
         """
 
     @abc.abstractmethod
@@ -896,14 +895,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.RestartNodesRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.RestartNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RestartNodesResponse]]:
-        """Restarts nodes that have crashed.
+        """Restarts nodes. Nodes that are up or paused are crashed first.
 
-        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
-        set.
+        By default, the nodes lose their in-memory state.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
         - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
           as a process. No node is changed.
         """
@@ -916,12 +913,11 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1alpha.network_pb2.PauseNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.PauseNodesResponse]]:
         """Suspends nodes until ResumeNodes is called.
 
-        Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
-        paused are unaffected.
+        Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+        - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
         """
 
     @abc.abstractmethod
@@ -930,11 +926,11 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.ResumeNodesRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.ResumeNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ResumeNodesResponse]]:
-        """Resumes paused nodes. Nodes that are already up are unaffected.
+        """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+        - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
         """
 
     @abc.abstractmethod
@@ -963,6 +959,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+        - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
         """
 
     @abc.abstractmethod
