@@ -13,7 +13,8 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-// dedup filters out rumors that a watch has already delivered. Simple and private messages have no IDs and always pass.
+// dedup filters out rumors that a watch has already delivered. Only an origin, an epoch and an ID together identify a
+// rumor, so all other messages pass. Outside a cluster there are no epochs, and a restarted node can reuse an ID.
 type dedup struct {
 	// nodes has the sequences of each node. The node name is empty except in a watch of a network.
 	nodes map[string]map[sequenceKey]*sequence
@@ -34,8 +35,6 @@ type sequence struct {
 	isOpen bool
 	// lastID is the highest ID that was delivered or reported in a gap.
 	lastID, earlierLastID uint32
-	// firstRumor is the first rumor that was received from a peer. It is set only outside a cluster.
-	firstRumor *pb.NodeMessage
 }
 
 func newDedup(fromBeginning bool) *dedup {
@@ -57,20 +56,15 @@ func (d *dedup) add(message *pb.NodeMessage) bool {
 			s.startNewLog()
 		}
 	}
-	if message.Kind != MessageRumor && message.Kind != MessageGap {
+	if message.GetEpoch() == "" || (message.Kind != MessageRumor && message.Kind != MessageGap) {
 		return true
 	}
 	s := d.sequenceOf(message.Node, sequenceKey{message.Origin, message.GetEpoch()})
 	if message.Gap != nil {
 		return s.addGap(message.Gap)
 	}
-	// Outside a cluster there are no epochs, and a restarted node can publish a new rumor with an ID that it has used.
-	canReuseID, isOwn := message.GetEpoch() == "", message.ReceivedFrom == ""
-	if canReuseID && !isOwn {
-		s.detectIDReuse(message)
-	}
 	s.record(message.Id, message.Id)
-	return (canReuseID && isOwn) || !covers(s.earlier, idRange{message.Id, message.Id})
+	return !covers(s.earlier, idRange{message.Id, message.Id})
 }
 
 func (d *dedup) sequenceOf(node string, key sequenceKey) *sequence {
@@ -108,17 +102,6 @@ func (s *sequence) addGap(gap *pb.Gap) bool {
 	gap.FirstId = max(gap.FirstId, s.earlierLastID+1)
 	s.isOpen, s.lastID = false, max(s.lastID, gap.LastId)
 	return gap.FirstId <= gap.LastId
-}
-
-// detectIDReuse resets the state for an origin that has restarted its IDs at 1, which happens if every node that had
-// its rumors lost its state. This case is detected when the first ID seen from the origin reappears with a different
-// text.
-func (s *sequence) detectIDReuse(message *pb.NodeMessage) {
-	if first := s.firstRumor; first == nil {
-		s.firstRumor = message
-	} else if first.Id == message.Id && first.GetText() != message.GetText() {
-		*s = sequence{firstRumor: message}
-	}
 }
 
 // covers reports whether one of the ranges contains all of ids.

@@ -244,6 +244,7 @@ function message(origin: string, id: number, position: number, receivedFrom = RE
   return NodeMessage.fromPartial({
     kind: MessageKind.MESSAGE_KIND_RUMOR,
     origin,
+    epoch: 'e',
     id,
     text: `${origin} ${id}`,
     receivedFrom,
@@ -257,7 +258,10 @@ const subscribed = (incarnation: string, number: number, logReset = false, vecto
   WatchRumorsResponse.fromPartial({
     event: {
       $case: 'subscribed',
-      value: { logReset, versionVector: Object.entries(vector).map(([origin, lastId]) => ({ origin, lastId })) },
+      value: {
+        logReset,
+        versionVector: Object.entries(vector).map(([origin, lastId]) => ({ origin, epoch: 'e', lastId })),
+      },
     },
     resumeToken: next(incarnation, number),
   });
@@ -429,29 +433,12 @@ describe('Deduplicator', () => {
     expect(delivered.join(' | ')).toBe(expected);
   });
 
-  test('Deduplicator accepts a rumor that the restarted node published with a reused ID', () => {
+  test('Deduplicator accepts a repeated ID outside a cluster, even with the same text', () => {
     const seen = new Deduplicator(true);
-    expect(seen.add(message('a', 1, 0, ''))).toBe(true);
+    const rumor = { ...message('a', 1, 0), epoch: undefined };
+    seen.add(rumor);
     seen.startNewLog();
-    expect(seen.add(message('a', 1, 0, ''))).toBe(true);
-    expect(seen.add(message('a', 1, 1))).toBe(false);
-  });
-
-  test("Deduplicator forgets the IDs it has seen from a publisher if that publisher's first ID reappears with a different text", () => {
-    const seen = new Deduplicator(true);
-    expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
-    seen.startNewLog();
-    expect(
-      [message('a', 1, 0), { ...message('a', 1, 0), text: 'new' }, message('a', 2, 0)].map((each) => seen.add(each)),
-    ).toEqual([false, true, true]);
-  });
-
-  test('Deduplicator still drops duplicates from other nodes after a publisher starts reusing its own rumor IDs', () => {
-    const seen = new Deduplicator(true);
-    for (const id of [1, 2]) seen.add(message('a', id, 0));
-    seen.startNewLog();
-    expect(seen.add({ ...message('a', 1, 0, ''), text: 'new' })).toBe(true);
-    expect(seen.add(message('a', 2, 1))).toBe(false);
+    expect(seen.add(rumor)).toBe(true);
   });
 
   test('Deduplicator tracks each node separately in a network-wide watch', () => {

@@ -2734,7 +2734,7 @@ type Subscribed struct {
 	// example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
 	VirtualTime bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
 	// The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,3,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -20,8 +20,6 @@ interface IdRange {
 
 /** The IDs that a watch has read from one origin and epoch at one node. */
 class Sequence {
-  /** The first rumor that was received from a peer. Set only outside a cluster. */
-  firstRumor: NodeMessage | undefined;
   private earlier: IdRange[] = [];
   private current: IdRange[] = [];
   /** The range that the next rumor extends. Undefined at the start of a log and after a gap. */
@@ -61,8 +59,8 @@ class Sequence {
 }
 
 /**
- * Recognizes rumors that a watch reads again after a log reset. Messages without an ID (private and simple messages)
- * cannot be recognized and always count as new.
+ * Recognizes rumors that a watch reads again after a log reset. Only an origin, an epoch and an ID together identify a
+ * rumor, so all other messages count as new. Outside a cluster there are no epochs, and a restarted node can reuse an ID.
  */
 export class Deduplicator {
   /** The sequences by node, and then by epoch and origin. The node name is empty except in a network-wide watch. */
@@ -89,28 +87,12 @@ export class Deduplicator {
   add(message: NodeMessage): boolean {
     const { kind, node, id, gap } = message;
     if (kind === MessageKind.MESSAGE_KIND_RESET) this.startNewLog(node);
+    if (!message.epoch) return true;
     if (gap !== undefined) return this.sequenceOf(node, keyOf(message)).addGap(gap);
     if (kind !== MessageKind.MESSAGE_KIND_RUMOR) return true;
-    // Outside a cluster there are no epochs, and a restarted node can publish a new rumor with an ID that it has used.
-    const canReuseId = message.epoch === undefined;
-    const isOwn = message.receivedFrom === '';
-    if (canReuseId && !isOwn) this.detectIdReuse(message);
     const sequence = this.sequenceOf(node, keyOf(message));
     sequence.record(id, id);
-    return (canReuseId && isOwn) || !sequence.isInEarlierLog(id);
-  }
-
-  /**
-   * Resets the state for an origin if the ID of its first rumor reappears with a different text. This happens when the
-   * origin and every other node that had the rumor have lost their state, so the origin numbers its rumors from 1
-   * again.
-   */
-  private detectIdReuse(message: NodeMessage): void {
-    const key = keyOf(message);
-    let sequence = this.sequenceOf(message.node, key);
-    if (sequence.firstRumor?.id === message.id && sequence.firstRumor.text !== message.text)
-      this.sequencesOf(message.node).set(key, (sequence = new Sequence()));
-    sequence.firstRumor ??= message;
+    return !sequence.isInEarlierLog(id);
   }
 
   private sequenceOf(node: string, key: string): Sequence {

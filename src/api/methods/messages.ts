@@ -33,6 +33,7 @@ import { toEntryFilter } from '../messages/log-messages.js';
 import { type PageSizeLimits, resolvePageSize } from '../messages/pages.js';
 import {
   decodeResumeToken,
+  endOfHistory,
   resolveResumeToken,
   type StartPosition,
   tokenExpiredError,
@@ -173,7 +174,7 @@ function resolveStart(
   { resumeToken, fromBeginning }: WatchRumorsRequest,
 ): StartPosition {
   if (resumeToken !== '') return resolveResumeToken(resumeToken, log, incarnation);
-  return { position: fromBeginning ? log.oldest : log.end, logReset: false };
+  return { position: fromBeginning ? log.oldest : endOfHistory(log), logReset: false };
 }
 
 /**

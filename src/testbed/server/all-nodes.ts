@@ -1,8 +1,8 @@
 // The pseudo-node `peerster-node: *`, which merges the messages that all nodes of a network accept into one stream.
 //
 // The watch opens one WatchRumors stream per node, reopens it after a crash or restart, and includes nodes that join
-// later. If a node has lost its log, the watch delivers a reset entry for that node and deduplicates the messages that
-// the node delivers again. The resume token combines the tokens of all nodes, so a client can resume after its own
+// later. If a node has lost its log, the watch delivers a reset entry for that node and, in a cluster, drops the rumors
+// that the node delivers again. The resume token combines the tokens of all nodes, so a client can resume after its own
 // restart.
 
 import { setTimeout } from 'node:timers/promises';
@@ -21,7 +21,6 @@ import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import { readEntry } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
-import { originOf } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';
 import { foreignTokenError } from './resume-token-guard.js';
@@ -46,7 +45,7 @@ const STREAMS_PER_STEP = 64;
 /** The parts of a `HostedNetwork` that the merged watch uses. */
 interface WatchedNetwork {
   readonly engine: Engine;
-  readonly nodeRoutes: { to(node: number): NodeRoute };
+  readonly nodeRoutes: { to(node: number): NodeRoute; endOfLog(node: number): string | undefined };
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
   readonly crashTimes: ReadonlyMap<number, number>;
   /** Signal that is aborted when the network starts to close. */
@@ -178,8 +177,6 @@ interface QueuedResponse {
 class AllNodesWatch {
   private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Deduplicator>();
-  /** Version vectors of the nodes that were unavailable when the watch started, by node name. */
-  private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
   private readonly followed = new Set<number>();
   private readonly queue: QueuedResponse[] = [];
   private readonly waiter = new Waiter();
@@ -290,11 +287,8 @@ class AllNodesWatch {
    * Reports whether a message is new, meaning that the node accepted it after the watch found the node unavailable.
    * Always true if the node was never unavailable.
    */
-  private isNewAt(node: string, message: api.NodeMessage): boolean {
-    const { acceptTime, id, kind } = message;
-    if (kind === api.MessageKind.MESSAGE_KIND_RESET) return true;
-    const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
-    return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(originOf(message)) ?? 0) : age > 0;
+  private isNewAt(node: string, { acceptTime, kind }: api.NodeMessage): boolean {
+    return kind === api.MessageKind.MESSAGE_KIND_RESET || this.tokens.ageOf(node, fromTimestamp(acceptTime)) >= 0;
   }
 
   private versionVectorOf(node: number): api.VersionVectorEntry[] {
@@ -304,14 +298,17 @@ class AllNodesWatch {
   private markAbsent(node: number): void {
     const { engine } = this.hosted;
     const name = engine.names[node] as string;
-    if (!this.isFromBeginning) this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
-    // Do not skip this node's existing messages if the client has a resume token for it, or if the node may have
-    // accepted messages since the watch started.
-    else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
-    const versionVector = this.versionVectorOf(node);
-    this.absentVectors.set(name, new Map(versionVector.map((each) => [originOf(each), each.lastId])));
+    if (this.isFromBeginning) {
+      // A resumed watch must not skip the messages that the node may have accepted since the watch started.
+      if (!this.hasBeenDown(node)) return;
+    } else {
+      this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
+      // Old and new messages can have the same virtual time, so only a position in the log separates them.
+      const token = this.hosted.nodeRoutes.endOfLog(node);
+      if (token !== undefined) this.tokens.set(name, token);
+    }
     const seen = this.deduplicatorFor(name);
-    seen.markSeen(versionVector);
+    seen.markSeen(this.versionVectorOf(node));
     seen.startNewLog(); // The node may restart without its state and receive every rumor again.
   }
 
@@ -356,7 +353,6 @@ class AllNodesWatch {
   private forget(name: string): void {
     this.tokens.remove(name);
     this.seen.delete(name);
-    this.absentVectors.delete(name);
   }
 
   private async readNode(node: number, signal: AbortSignal): Promise<void> {
@@ -440,12 +436,12 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
   const tokens = parseResumeTokens(pageToken, engine);
   // Outside a cluster, the watch that accompanies this call refuses a topic.
   const wanted = toEntryFilter(filter, true);
-  const scanned: number[] = [];
+  const scanned = new WeakMap<object, number>(); // By log, because a node can restart during the wait.
   const hasMore = (): boolean =>
     engine.names.some((name, node) => {
       const control = engine.state(node) === 'up' ? engine.control(node) : undefined;
       const log = engine.externalNode?.(node)?.record.log ?? control?.query((core) => core.log);
-      if (log === undefined || scanned[node] === log.end) return false;
+      if (log === undefined || scanned.get(log) === log.end) return false;
       const token = tokens.get(name);
       const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
       const start =
@@ -453,8 +449,8 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
       // The node's log was reset, so the client has something to read: messages from the previous log or a new resume
       // token.
       if (start.logReset) return true;
-      const from = scanned[node] ?? start.position;
-      scanned[node] = log.end;
+      const from = scanned.get(log) ?? start.position;
+      scanned.set(log, log.end);
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
         if (
           readEntry(log, position, wanted) !== undefined &&

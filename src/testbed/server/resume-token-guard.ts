@@ -37,6 +37,11 @@ export class ResumeTokenGuard {
   /** Incarnation hashes of the logs for which this network has returned a resume token. */
   private readonly knownLogs = new Set<number>();
 
+  /** Records that this network has returned a token. */
+  allow(token: string): void {
+    this.knownLogs.add(decodeIncarnationHash(token));
+  }
+
   /** Returns a route on which a watch with a token from another network throws RESUME_TOKEN_EXPIRED. */
   wrap(route: NodeRoute): NodeRoute {
     return {
@@ -67,12 +72,11 @@ export class ResumeTokenGuard {
     const message = RESPONSE_TYPES.get(path)?.decode(response);
     const token = message !== undefined && 'resumeToken' in message ? message.resumeToken : message?.node?.resumeToken;
     if (!token) return;
-    const currentLog = decodeIncarnationHash(token);
-    this.knownLogs.add(currentLog);
+    this.allow(token);
     if (path !== WATCH_RUMORS || !isLogReset(response)) return;
     const requestedLog = decodeIncarnationHash(WatchRumorsRequest.decode(request).resumeToken);
     // A reset within the same incarnation means that an emulated network with the same seed returned the token.
-    if (requestedLog === currentLog || !this.knownLogs.has(requestedLog)) throw foreignTokenError();
+    if (requestedLog === decodeIncarnationHash(token) || !this.knownLogs.has(requestedLog)) throw foreignTokenError();
   }
 }
 

@@ -56,7 +56,7 @@ test('ListMessages for all nodes advances virtual time only until the next unrea
 });
 
 test('a watch of all nodes sends a progress update when it skips duplicate messages, so that virtual time can advance', async () => {
-  const { node, networks } = await startTestNetwork('ring', 3);
+  const { node, networks } = await startTestNetwork('ring', 3, { cluster: 'test' });
   const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
   await node('n1').sendMessage({ text: 'a' });
@@ -133,7 +133,7 @@ test.each([
 ])(
   'a watch receives only new messages from a node that was down when the watch started (memory %s, after %s ms)',
   async (memory, later) => {
-    const { node, networks } = await startTestNetwork('line', 3);
+    const { node, networks } = await startTestNetwork('line', 3, { cluster: 'test' });
     const n3 = { names: ['n3'], all: false };
     for (const name of ['n1', 'n3']) await node(name).sendMessage({ text: `old from ${name}` });
     await networks.awaitConverged({ timeout: toDuration(60_000) });
@@ -147,7 +147,9 @@ test.each([
     if (later > 0) await networks.advance({ duration: toDuration(later) });
     await node('n1').sendMessage({ text: 'new' });
     await networks.awaitConverged({});
-    expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
+    const entries = await collect(stream, memory === NodeMemory.NODE_MEMORY_LOST ? 4 : 3);
+    const rumors = entries.filter(({ kind }) => kind !== MessageKind.MESSAGE_KIND_RESET);
+    expect(deliveries(rumors)).toEqual(['new at n1', 'new at n2', 'new at n3']);
   },
 );
 

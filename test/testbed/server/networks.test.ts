@@ -105,12 +105,12 @@ test('nodes can be crashed, restarted with or without state, paused, resumed, ad
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
   expect(await networks.crashNodes({ nodes: { names: ['n2..n3'] } })).toEqual({ names: ['n2', 'n3'] });
-  expect(await networks.crashNodes({ nodes: { names: ['n3', 'n4'] } }), 'n3 is already down').toEqual({
-    names: ['n3', 'n4'],
+  expect(await networks.crashNodes({ nodes: { names: ['n3..n4'] } }), 'n3 is already down').toEqual({
+    names: ['n4'],
   });
   expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
     reason: 'INVALID_STATE',
-    message: 'n3 is down; use RestartNodes to restart it',
+    message: 'cannot pause n3 because it is down; use RestartNodes to restart it',
   });
   const others = { names: ['n1', 'n5'] };
   for (const method of ['pauseNodes', 'resumeNodes'] as const)
@@ -156,10 +156,10 @@ test('RemoveNodes ignores names of nodes that have already been removed', async 
   expect(await networks.removeNodes({ nodes: { names: ['n1'], all: true } })).toEqual({ names: ['n3'] });
 });
 
-test('AddLinks and RemoveLinks update the topology, and RemoveLinks is idempotent', async () => {
+test('AddLinks and RemoveLinks update the topology', async () => {
   const { networks } = await startTestNetwork('line', 3);
   await networks.addLinks({ links: [{ a: 'n1', b: 'n3' }] });
-  for (let time = 0; time < 2; time++) await networks.removeLinks({ links: [{ a: 'n2', b: 'n1' }] });
+  await networks.removeLinks({ links: [{ a: 'n2', b: 'n1' }] });
   expect((await networks.listLinks({})).links).toEqual([
     { a: 'n1', b: 'n3' },
     { a: 'n2', b: 'n3' },

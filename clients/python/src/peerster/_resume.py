@@ -67,7 +67,6 @@ class _Sequence:
     """The IDs that a watch has read from one origin and epoch at one node."""
 
     def __init__(self) -> None:
-        self.first_rumor: pb.NodeMessage | None = None  # The first rumor from a peer. Set only outside a cluster.
         self._earlier: list[_IdRange] = []
         self._current: list[_IdRange] = []
         self._is_open = False  # Whether the next rumor extends the last current range. False after a gap.
@@ -113,7 +112,10 @@ class Deduplicator:
     A log has the rumors of each origin and epoch in ID order, without duplicates. A watch has therefore delivered every
     matching rumor between the first and the last ID that it has read from a log, except for gaps. A rumor in a later
     log is dropped only if such a range contains its ID. The highest ID alone would not be enough, because a later log
-    can have rumors that an earlier log had skipped or evicted. Messages without an ID always pass.
+    can have rumors that an earlier log had skipped or evicted.
+
+    Only an origin, an epoch and an ID together identify a rumor, so all other messages pass. Outside a cluster there
+    are no epochs, and a restarted node can reuse an ID.
     """
 
     def __init__(self, from_beginning: bool) -> None:
@@ -133,25 +135,14 @@ class Deduplicator:
             self._starts_mid_log = False
             for sequence in self._nodes[message.node].values():
                 sequence.start_new_log()
-        if message.kind not in (pb.MESSAGE_KIND_RUMOR, pb.MESSAGE_KIND_GAP):
+        if not message.epoch or message.kind not in (pb.MESSAGE_KIND_RUMOR, pb.MESSAGE_KIND_GAP):
             return True
         key = (message.epoch, message.origin)
         sequence = self._sequence(message.node, key)
         if message.kind == pb.MESSAGE_KIND_GAP:
             return sequence.add_gap(message.gap)
-        # Outside a cluster there are no epochs, and a restarted node can publish a new rumor with a used ID.
-        can_reuse_id = message.epoch == ""
-        is_own = message.received_from == ""
-        if can_reuse_id and not is_own:
-            # If the first ID that was seen reappears with a different text, every node that had the rumor has lost its
-            # state and the origin is numbering its rumors from 1 again.
-            first = sequence.first_rumor
-            if first is not None and first.id == message.id and first.text != message.text:
-                sequence = self._nodes[message.node][key] = _Sequence()
-            if sequence.first_rumor is None:
-                sequence.first_rumor = message
         sequence.record(message.id, message.id)
-        return (can_reuse_id and is_own) or not sequence.is_in_earlier_log(message.id)
+        return not sequence.is_in_earlier_log(message.id)
 
     def _sequence(self, node: str, key: _Key) -> _Sequence:
         sequences = self._nodes[node]

@@ -1248,7 +1248,7 @@ export interface Subscribed {
   virtualTime: boolean;
   /**
    * The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
    */
   versionVector: VersionVectorEntry[];
 }

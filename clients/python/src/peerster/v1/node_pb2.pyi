@@ -1447,7 +1447,7 @@ class Subscribed(google.protobuf.message.Message):
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-        starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+        starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
         """
 
     def __init__(

@@ -1273,7 +1273,7 @@ export type Subscribed = Message<"peerster.v1.Subscribed"> & {
 
   /**
    * The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
-   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old.
+   * starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
    *
    * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 3;
    */

@@ -1,0 +1,79 @@
+// Compares watches with ListMessages while nodes crash, restart and lose their data at random.
+
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Network } from '../../clients/typescript/src/network.js';
+import { Random } from '../../src/core/protocol/random.js';
+import { MessageKind, type NodeMessage } from '../../src/gen/peerster/v1/node.js';
+import { createEmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
+import { replayHint, seeds } from '../support/seeds.js';
+
+const NAMES = ['n1', 'n2', 'n3'];
+const WATCHED = 'n2';
+const ROUNDS = 4;
+
+const identify = ({ origin, epoch, id, text }: NodeMessage): string => `${origin}/${epoch ?? ''}/${id}: ${text}`;
+
+/** Reads the entries of the watched node up to the message with the given text. */
+async function readUntil(watch: AsyncIterator<NodeMessage, void>, text: string): Promise<NodeMessage[]> {
+  const entries: NodeMessage[] = [];
+  while (entries.at(-1)?.text !== text) {
+    const entry = (await watch.next()).value as NodeMessage;
+    if (entry.node === '' || entry.node === WATCHED) entries.push(entry);
+  }
+  return entries;
+}
+
+/** Restarts some nodes, and publishes messages whose IDs and texts can both repeat those of earlier messages. */
+async function disturb(network: Network, random: Random): Promise<void> {
+  const victims = random.below(2) === 0 ? NAMES : [NAMES[random.below(NAMES.length)] as string];
+  await network.kill(victims);
+  await network.advance(1_000 * random.below(2));
+  await network.restart(victims, { keepMemory: random.below(4) === 0 });
+  await network.awaitConverged();
+  for (const node of network) for (let count = random.below(3); count > 0; count--) await node.send('same text');
+  await network.awaitConverged();
+}
+
+describe.each([
+  { cluster: '', storage: false },
+  { cluster: '', storage: true },
+  { cluster: 'test', storage: false },
+  { cluster: 'test', storage: true },
+])('with %o', (options) => {
+  test.each(seeds(2))('watches deliver what ListMessages returns across restarts (seed %i)', async (seed) => {
+    const network = await createEmbeddedNetwork({ topology: 'line', nodes: NAMES.length, seed, ...options });
+    onTestFinished(() => network.close());
+    const node = network.node(WATCHED);
+    const readers = [await node.watch(), await network.watch()].map((watch) => ({ watch, read: [] as NodeMessage[] }));
+    const random = new Random(seed);
+    for (let round = 0; round < ROUNDS; round++) {
+      await disturb(network, random);
+      await node.send(`end of round ${round}`);
+      await network.awaitConverged();
+      const listed: string[] = [];
+      for await (const message of node.messages()) listed.push(identify(message));
+      for (const { watch, read } of readers) {
+        read.push(...(await readUntil(watch, `end of round ${round}`)));
+        if (options.cluster === '') {
+          const reset = read.findLastIndex(({ kind }) => kind === MessageKind.MESSAGE_KIND_RESET);
+          expect(read.slice(reset + 1).map(identify), replayHint(seed)).toEqual(listed);
+        } else {
+          const delivered = read.map(identify).filter((each) => listed.includes(each));
+          expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
+        }
+      }
+    }
+  });
+});
+
+test('a watch of all nodes delivers a reused ID from a node that was down when the watch started', async () => {
+  const network = await createEmbeddedNetwork({ topology: 'line', nodes: 1 });
+  onTestFinished(() => network.close());
+  await network.node('n1').send('old');
+  await network.kill('n1');
+  const watch = await network.watch();
+  await network.restart('n1');
+  await network.node('n1').send('new');
+  expect((await watch.next()).value?.kind).toBe(MessageKind.MESSAGE_KIND_RESET);
+  expect((await watch.next()).value).toMatchObject({ id: 1, text: 'new' });
+});
