@@ -9,7 +9,7 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-PROGRAM_FILES = ["peerster*.cjs", "peerster*.map", "peerster*.cache", "*.html", "THIRD-PARTY-NOTICES.txt"]
+PROGRAM_FILES = ["peerster*.cjs", "peerster*.map", "*.html", "THIRD-PARTY-NOTICES.txt"]
 
 
 class ProgramHook(BuildHookInterface):

@@ -9,7 +9,13 @@ FROM $BASE
 
 COPY LICENSE dist/peerster* dist/page.html dist/THIRD-PARTY-NOTICES.txt /opt/peerster/
 # Use Node.js here because some base images have no shell. New volumes inherit the directory's owner, user 65534.
-RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin/peerster'); for (const path of ['/data', '/data/tls', '/keys']) { fs.mkdirSync(path); fs.chownSync(path, 65534, 65534) }"]
+RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin/peerster'); for (const path of ['/data', '/data/tls', '/keys', '/cache']) { fs.mkdirSync(path); fs.chownSync(path, 65534, 65534) }"]
+
+USER 65534:65534
+
+# Start a node once so that it saves its code cache, which a container with a read-only file system cannot do.
+ENV XDG_CACHE_HOME=/cache
+RUN ["node", "-e", "const node = child_process.spawn(process.execPath, ['/opt/peerster/peerster.cjs', 'node', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready'], { stdio: ['ignore', 'pipe', 'inherit'] }); node.stdout.once('data', () => node.kill()); node.on('exit', (status) => process.exit(status ?? 1))"]
 
 # Flags override these variables. PEERSTER_TLS configures client commands, for example
 # `docker exec alice peerster send hello`.
@@ -22,7 +28,6 @@ ENV PEERSTER_DATA=/data \
     PEERSTER_OUTPUT=none \
     PEERSTER_LOG_FORMAT=json \
     PEERSTER_LOG_LEVEL=info
-USER 65534:65534
 WORKDIR /data
 VOLUME /data
 EXPOSE 5000/udp 10000 9100

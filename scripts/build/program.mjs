@@ -1,18 +1,13 @@
 // Builds the program. See docs/design/start-up.md.
 //
-//   peerster.cjs                     launcher
-//   peerster-HASH.cjs                bundle
-//   *.cjs.map                        source maps
-//   peerster-HASH.cjs.RUNTIME.cache  V8 code cache for one Node.js version, operating system and architecture
-import { spawnSync } from 'node:child_process';
+//   peerster.cjs       launcher
+//   peerster-HASH.cjs  bundle
+//   *.cjs.map          source maps
 import { createHash } from 'node:crypto';
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { toIndexMap } from './source-map.mjs';
-
-const CODE_CACHE_TIMEOUT_MS = 20_000;
 
 /**
  * @param {string} dist Output directory.
@@ -37,7 +32,6 @@ export async function buildProgram(dist, options) {
     define: { ...options.define, PEERSTER_BUNDLE: JSON.stringify(bundleName) },
   });
   writeOutput(join(dist, bundleName), bundle);
-  writeCodeCache(join(dist, bundleName));
   // The launcher is replaced last, so a process that starts during the build finds a complete program.
   writeOutput(join(dist, 'peerster.cjs'), launcher, 0o755);
   for (const file of readdirSync(dist)) {
@@ -99,16 +93,4 @@ function writeOutput(path, { code, map }, mode) {
 function writeAtomically(path, text, mode) {
   writeFileSync(`${path}.${process.pid}`, text, { mode });
   renameSync(`${path}.${process.pid}`, path);
-}
-
-/** @param {string} bundlePath */
-function writeCodeCache(bundlePath) {
-  const script = fileURLToPath(new URL('code-cache.mjs', import.meta.url));
-  const { status, signal, stderr } = spawnSync(process.execPath, [script, bundlePath], {
-    encoding: 'utf8',
-    timeout: CODE_CACHE_TIMEOUT_MS,
-  });
-  if (status === 0) return;
-  const reason = signal === 'SIGTERM' ? 'The trial run timed out. Build again later.' : stderr.slice(-2_000);
-  console.warn(`build: failed to create the code cache, so the program will start slowly.\n${reason}`);
 }

@@ -51,6 +51,8 @@ export interface Io {
    *   and the process does not exit immediately.
    */
   stopSignal(endWait?: () => boolean): AbortSignal;
+  /** Hook that a server calls once, just before it reports readiness. The launcher sets it to save the code cache. */
+  beforeReady?: () => void;
 }
 
 /**

@@ -20,8 +20,3 @@ test.for([
   const { status, stderr } = spawnSync(process.execPath, ['-e', script, PROGRAM, '--version'], { encoding: 'utf8' });
   expect([status, stderr.includes('requires Node.js 20.19 or later')]).toEqual([expected, expected === 1]);
 });
-
-test('the code cache is specific to the platform that created it', () => {
-  const suffix = `.${process.version}-${process.platform}-${process.arch}.cache`;
-  expect(readdirSync(`${ROOT}dist`).filter((file) => file.endsWith(suffix))).toHaveLength(1);
-});

@@ -26,8 +26,8 @@ describe('node process', () => {
     expect(settings).not.toEqual([]);
   });
 
-  test('a node runs without source maps or a code cache and reads its flags from environment variables', async () => {
-    const copy = copyProgram(newDirectory(), /\.(map|cache)$/);
+  test('a node runs without source maps and reads its flags from environment variables', async () => {
+    const copy = copyProgram(newDirectory(), /\.map$/);
     const env = {
       PEERSTER_UI_PORT: '0',
       PEERSTER_GOSSIP_ADDR: '127.0.0.1:0',

@@ -114,7 +114,7 @@ describe('stack traces of the built program', () => {
     const node = programs.start([...NODE_ARGS, '-ready'], env);
     await node.ready();
     expect(await node.stop()).toBe(0);
-    expect(node.stderr).toMatch(/^read .*\.cache$/m);
+    expect(node.stderr).toMatch(/^read .*peerster-\w+\.cjs$/m);
     expect(node.stderr).not.toMatch(/\.map$/m);
   });
 });

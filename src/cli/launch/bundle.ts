@@ -1,44 +1,49 @@
-// Loads the program bundle with its V8 code cache. See docs/design/start-up.md.
+// Runs the program bundle with a V8 code cache, which is created on first use. See docs/design/start-up.md.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';
 import { Script } from 'node:vm';
+import type { Io } from '../io.js';
 import type { main } from '../main.js';
+import { CodeCache } from './code-cache.js';
 
-export interface LoadedBundle {
-  readonly main: typeof main;
-  /** Serializes the code that V8 has compiled so far. */
-  createCodeCache(): Buffer;
+/** Commands that call `Io.beforeReady`. They save their cache at that point, because they often end by SIGKILL. */
+const SERVER_COMMANDS = new Set(['node', 'network serve']);
+const HELP_FLAG = /^--?h(elp)?$/;
+
+/** Evaluates the bundle as a CommonJS module, runs a command line and returns its exit status. */
+export function runBundle(path: string, argv: readonly string[], io: Io): Promise<number> {
+  const command = argv.slice(0, argv[0] === 'network' ? 2 : 1).join(' ');
+  const onError = ({ message }: Error): void => {
+    if (io.env.PEERSTER_DEBUG !== undefined) io.err(`peerster: cannot use the code cache: ${message}\n`);
+  };
+  const cache = new CodeCache(basename(path), command, onError);
+  const ownData = cache.read();
+  // The node's cache saves any command from parsing the bundle. It is the only cache in a read-only container.
+  const script = compile(path, ownData ?? new CodeCache(basename(path), 'node', () => {}).read());
+  if (ownData === undefined || script.cachedDataRejected === true) {
+    const save = (): void => cache.write(() => script.createCachedData());
+    if (SERVER_COMMANDS.has(command)) io.beforeReady = save;
+    // A run that prints help or fails may have compiled little of the command's code.
+    else if (!argv.some((argument) => HELP_FLAG.test(argument))) onSuccessfulExit(save);
+  }
+  const bundle = { exports: {} as { main: typeof main } };
+  script.runInThisContext()(createRequire(path), bundle, bundle.exports);
+  return bundle.exports.main(argv, io);
 }
 
-/**
- * Returns the path of a bundle's code cache. The file name includes the Node.js version. Two Node.js versions can share
- * a V8 version, and V8 crashes if one of them loads a cache that the other created. The name also includes
- * the platform, because the packages carry the cache to other machines and a cache is not portable.
- */
-export function codeCachePath(bundlePath: string): string {
-  return `${bundlePath}.${process.version}-${process.platform}-${process.arch}.cache`;
-}
-
-/** Evaluates the bundle as a CommonJS module. If there is no matching code cache, loading still works but is slower. */
-export function loadBundle(path: string): LoadedBundle {
-  const cachedData = readCodeCache(path);
+function compile(path: string, cachedData: Buffer | undefined): Script {
   // The wrapper has its own line so that positions in stack traces match the file.
-  const script = new Script(`(function (require, module, exports) {\n${readFileSync(path, 'utf8')}\n})`, {
+  return new Script(`(function (require, module, exports) {\n${readFileSync(path, 'utf8')}\n})`, {
     // V8 restores the name from the code cache, so the name must not depend on where the program is installed.
     filename: basename(path),
     lineOffset: -1,
     ...(cachedData !== undefined && { cachedData }),
   });
-  const bundle = { exports: {} as { main: typeof main } };
-  script.runInThisContext()(createRequire(path), bundle, bundle.exports);
-  return { main: bundle.exports.main, createCodeCache: () => script.createCachedData() };
 }
 
-function readCodeCache(bundlePath: string): Buffer | undefined {
-  try {
-    return readFileSync(codeCachePath(bundlePath));
-  } catch {
-    return undefined;
-  }
+function onSuccessfulExit(callback: () => void): void {
+  process.once('exit', (status) => {
+    if (status === 0) callback();
+  });
 }

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { tryPrintHelpOrVersion } from '../help.js';
 import { ignoreStraySignals, systemIo } from '../io.js';
-import { loadBundle } from './bundle.js';
 import { installStackTraceMapping } from './stack-traces.js';
 
 /** File name of the program bundle, defined by scripts/build/program.mjs. */
@@ -30,11 +29,15 @@ const status = tryPrintHelpOrVersion(argv, {
 if (status === undefined) ignoreStraySignals();
 if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
-// Exit explicitly after the command finishes, because open connections would keep the process alive.
-else
-  void loadBundle(bundlePath)
-    .main(argv, io)
-    .then((exitStatus) => io.onFlushed(() => process.exit(exitStatus)));
+else void runCommand();
+
+async function runCommand(): Promise<void> {
+  // Imported on demand so that the help and the version do not wait for `node:crypto` to load.
+  const { runBundle } = await import('./bundle.js');
+  const exitStatus = await runBundle(bundlePath, argv, io);
+  // Exit explicitly, because open connections would keep the process alive.
+  io.onFlushed(() => process.exit(exitStatus));
+}
 
 /** Reports whether this process was started over an IPC channel as the supervisor of a network's processes. */
 function isSupervisor([command, subcommand]: readonly string[]): boolean {

@@ -107,6 +107,7 @@ async function serveUntilStopped(
     },
   });
   try {
+    io.beforeReady?.();
     io.out(formatStart(server, flags));
     await whenAborted(stop);
   } finally {

@@ -51,7 +51,7 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
   if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
   let stopRequestedAt = performance.now();
   try {
-    const outputs = { lineWriter, logWriter, logger, isInteractive: io.isInteractive };
+    const outputs = { lineWriter, logWriter, logger, isInteractive: io.isInteractive, beforeReady: io.beforeReady };
     const attached = options.allowsAttach
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
@@ -201,6 +201,7 @@ class NodeRunner {
     // If route rumors are enabled, wait until the node can publish, so that its first route rumor is sent before the
     // node reports that it is ready. `ready` rejects only if the node is closing.
     if (options.settings.routeRumorInterval !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
+    this.outputs.beforeReady?.();
     this.announce(node, server, metrics);
     if (attachable === undefined) return;
     this.options = {
@@ -344,6 +345,7 @@ interface Outputs {
   readonly logger: Logger;
   /** Whether standard error is a terminal. Hints for human users are printed only to a terminal. */
   readonly isInteractive: boolean;
+  readonly beforeReady: Io['beforeReady'];
 }
 
 /** Subscribes to a node's events and writes them in the format selected by --output or --json. */

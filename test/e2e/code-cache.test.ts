@@ -1,0 +1,151 @@
+// Tests the V8 code cache that the launcher creates on first use.
+
+import {
+  chmodSync,
+  chownSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, test } from 'vitest';
+import { newDirectory } from '../support/test-directory.js';
+import { TestProcesses } from './test-processes.js';
+
+const NODE = ['node', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready'];
+const SERVER = ['network', 'serve', '--port=0', '--ready'];
+const OTHER_USER = 12_345;
+
+/** Preloaded module that reports whether V8 accepted a cache. If REJECT is set, a changed flag makes V8 reject it. */
+const PROBE = `
+  const vm = require('node:vm');
+  if (process.env.REJECT) require('node:v8').setFlagsFromString('--expose-gc');
+  vm.Script = class extends vm.Script {
+    constructor(...args) {
+      super(...args);
+      if (this.cachedDataRejected === false) require('node:fs').writeSync(2, 'cache hit\\n');
+    }
+  };`;
+
+const programs = new TestProcesses();
+afterEach(() => programs.killAll());
+
+/** Creates a home directory without a cache, and returns helpers that run the program with that home. */
+function createHome() {
+  const home = newDirectory();
+  const directory = join(home, '.cache/peerster/code');
+  const probe = join(newDirectory(), 'probe.cjs');
+  writeFileSync(probe, PROBE);
+  const env = { HOME: home, XDG_CACHE_HOME: '', PEERSTER_DEBUG: '1', NODE_OPTIONS: `--require "${probe}"` };
+  const files = () => readdirSync(directory).map((name) => join(directory, name));
+  /** Kills a server as soon as it is ready, and returns its standard error. */
+  const startAndKill = async (argv = NODE, overrides = {}) => {
+    const program = programs.start(argv, { ...env, ...overrides });
+    await program.ready();
+    await program.stop('SIGKILL');
+    return program.stderr;
+  };
+  return { home, directory, env, files, startAndKill };
+}
+
+function flipBit(path: string): void {
+  const content = readFileSync(path);
+  content.writeUInt8(content.readUInt8(100_000) ^ 1, 100_000);
+  writeFileSync(path, content);
+}
+
+describe('code cache', () => {
+  test.for([NODE, SERVER])('concurrent first starts of %s that end by SIGKILL leave one usable cache', async (argv) => {
+    const { files, startAndKill } = createHome();
+    await Promise.all([startAndKill(argv), startAndKill(argv)]);
+    const inodes = files().map((path) => statSync(path).ino);
+    expect(inodes).toHaveLength(1);
+    expect(await startAndKill(argv)).toContain('cache hit');
+    expect(files().map((path) => statSync(path).ino)).toEqual(inodes);
+  });
+
+  test('help and failed commands save no cache, and a node does not use the cache of a short command', async () => {
+    const { env, files, startAndKill } = createHome();
+    for (const argv of [['version'], ['node', '--help'], ['send', '--help'], ['send', '--unknown']])
+      await programs.start(argv, env).exited;
+    expect(files()).toEqual([]);
+    await programs.start(['completion', 'bash'], env).exited;
+    expect(files()).toHaveLength(1);
+    expect(await startAndKill()).not.toContain('cache hit');
+  });
+
+  test("a command without a cache starts from the node's cache and then saves its own", async () => {
+    const { files, startAndKill } = createHome();
+    await startAndKill();
+    expect(await startAndKill(SERVER)).toContain('cache hit');
+    expect(files()).toHaveLength(2);
+    expect(await startAndKill(SERVER)).toContain('cache hit');
+  });
+
+  test.for([
+    ['is truncated', (path: string) => truncateSync(path, 100_000)],
+    ['has a flipped bit', flipBit],
+    ['is writable by other users', (path: string) => chmodSync(path, 0o660)],
+  ] as const)('a node replaces a cache that %s without loading it', async ([, damage]) => {
+    const { files, startAndKill } = createHome();
+    await startAndKill();
+    for (const path of files()) damage(path);
+    const stderr = await startAndKill();
+    expect(stderr).toContain('cannot use the code cache');
+    expect(stderr).not.toContain('cache hit');
+    expect(await startAndKill()).toContain('cache hit');
+  });
+
+  test('a node replaces a cache that V8 rejects', async () => {
+    const { startAndKill } = createHome();
+    await startAndKill(NODE, { REJECT: '1' });
+    expect(await startAndKill()).not.toContain('cache hit');
+    expect(await startAndKill()).toContain('cache hit');
+  });
+
+  test('nodes with different V8 flags keep separate caches', async () => {
+    const { env, startAndKill } = createHome();
+    await startAndKill();
+    await startAndKill(NODE, { NODE_OPTIONS: `${env.NODE_OPTIONS} --max-old-space-size=300` });
+    expect(await startAndKill()).toContain('cache hit');
+  });
+
+  test('a node ignores a cache directory that other users can write to', async () => {
+    const { directory, startAndKill } = createHome();
+    await startAndKill();
+    chmodSync(directory, 0o777);
+    expect(await startAndKill()).not.toContain('cache hit');
+  });
+
+  test.runIf(process.geteuid?.() === 0)("root does not write to another user's home or load their cache", async () => {
+    const { home, files, startAndKill } = createHome();
+    chownSync(home, OTHER_USER, OTHER_USER);
+    await startAndKill();
+    expect(readdirSync(home)).toEqual([]);
+    chownSync(home, 0, 0);
+    await startAndKill();
+    for (const path of files()) chownSync(path, OTHER_USER, OTHER_USER);
+    expect(await startAndKill()).not.toContain('cache hit');
+  });
+
+  test.for(['', '/dev/null', '/proc'])('a node starts without a cache if HOME is "%s"', async (HOME) => {
+    expect(await createHome().startAndKill(NODE, { HOME })).toContain('cannot use the code cache');
+  });
+
+  test('saving a cache removes all but the 48 newest files, including abandoned temporary files', async () => {
+    const { directory, files, startAndKill } = createHome();
+    await startAndKill();
+    const current = files();
+    for (let index = 0; index < 100; index++) {
+      const path = join(directory, `${String(index).padStart(32, '0')}.cache${index % 2 === 0 ? '' : '.1f'}`);
+      writeFileSync(path, '');
+      utimesSync(path, index, index);
+    }
+    await startAndKill(SERVER);
+    expect(files()).toHaveLength(48);
+    expect(files()).toEqual(expect.arrayContaining(current));
+  });
+});
