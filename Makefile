@@ -78,11 +78,11 @@ else
 endif
 
 .PHONY: bench
-bench: dev-build ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=gossip runs one)
+bench: dev-build venv ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=gossip runs one)
 	@node bench/run.mjs $(ARGS)
 
 .PHONY: bench-check
-bench-check: dev-build ## Run the benchmarks and fail if a result misses its regression guard
+bench-check: dev-build venv ## Run the benchmarks and fail if a result misses its regression guard
 	@node bench/run.mjs --check $(ARGS)
 
 .PHONY: verify

@@ -1,5 +1,7 @@
 // The text and charts of docs/studies/benchmarks.md. Results appear only in charts and tables, so the text stays valid.
 
+import { BASELINE_COMMIT } from './harness/baseline.js';
+
 export interface Chart {
   /** The chart is written to docs/media/bench-NAME.svg. */
   readonly name: string;
@@ -93,6 +95,25 @@ payloads, version vectors, timeouts or faults, so it is a floor for an emulator 
           'one rumor, mongering': 'emulated.mongering.heap',
           'one rumor, tree': 'emulated.tree.heap',
           '60 rumors, tree': 'emulated.many-rumors.heap',
+        },
+      },
+    ],
+  },
+  {
+    heading: 'Test suites',
+    text: `Each of 100 tests starts an emulated ring of five nodes, sends a message and waits until every node has it. The
+fixtures share one server. The baseline is commit ${BASELINE_COMMIT}, in which every test starts its own server.`,
+    charts: [
+      {
+        name: 'fixtures',
+        title: 'Time for 100 tests, in seconds',
+        bars: {
+          pytest: 'fixtures.python',
+          'pytest (baseline)': 'fixtures.python.baseline',
+          'go test': 'fixtures.go',
+          'go test (baseline)': 'fixtures.go.baseline',
+          Vitest: 'fixtures.typescript',
+          'Vitest (baseline)': 'fixtures.typescript.baseline',
         },
       },
     ],

@@ -79,6 +79,11 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'emulated.tree.heap': { atMost: 9_000 },
   'emulated.many-rumors.heap': { atMost: 1_400 },
 
+  'fixtures.python.ratio': { atMost: 0.25 },
+  'fixtures.go.ratio': { atMost: 0.25 },
+  'fixtures.typescript.ratio': { atMost: 0.25 },
+  'fixtures-memory.growth': { atMost: 2 },
+
   'start.help.ratio': { atMost: 2.5 },
   'start.client.ratio': { atMost: 5 },
   'start.ready.ratio': { atMost: 5 },

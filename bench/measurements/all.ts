@@ -4,6 +4,7 @@ import { emulated } from './emulated.js';
 import { encryption } from './encryption.js';
 import { failures } from './failures.js';
 import { files } from './files.js';
+import { fixtures, fixturesMemory } from './fixtures.js';
 import { gossip } from './gossip.js';
 import { jetstream } from './jetstream.js';
 import { latency } from './latency.js';
@@ -29,6 +30,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   log,
   start,
   emulated,
+  fixtures,
+  fixturesMemory,
   links,
   page,
   pageMemory,
