@@ -15,7 +15,7 @@ import { buildTypes } from './types.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const dist = join(root, 'dist');
-const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const { version, dependencies, peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const commit = findCommit();
 const buildConstants = {
   PEERSTER_VERSION: JSON.stringify(version),
@@ -40,7 +40,7 @@ async function main() {
       buildPage({ entry: 'main.tsx', out: join(dist, 'page.html') }),
       buildPlayground(join(dist, 'playground.html')),
     ]),
-    buildLibrary(), // The library bundles no third-party code.
+    buildLibrary(), // The program contains all third-party code that the library bundles.
   ]);
   writeFileSync(join(dist, 'THIRD-PARTY-NOTICES.txt'), generateNotices(root, metafiles.flat()));
   buildTypes(root, { isRequired: process.argv.includes('--types') });
@@ -59,8 +59,8 @@ function findCommit() {
 
 /**
  * Builds the package's entry points: the embedded node (index.js), the API client (client.js), the test helpers
- * (testing.js) and the Vitest fixtures (vitest.js). Dependencies stay external, and dynamically imported modules such
- * as the gRPC server go into separate chunks.
+ * (testing.js) and the Vitest fixtures (vitest.js). Dynamically imported modules such as the gRPC server go into
+ * separate chunks. Dependencies stay external, except for gRPC, which must also use the timers of real-time.mjs.
  */
 async function buildLibrary() {
   rmSync(join(dist, 'library'), { recursive: true, force: true });
@@ -70,7 +70,14 @@ async function buildLibrary() {
     format: 'esm',
     splitting: true,
     chunkNames: 'library/[name]-[hash]',
-    packages: 'external',
+    external: Object.keys({ ...dependencies, ...peerDependencies }).filter(
+      (name) => !['@grpc/grpc-js', 'nice-grpc'].includes(name),
+    ),
+    inject: ['scripts/build/real-time.mjs'],
+    // The gRPC packages are CommonJS modules.
+    banner: {
+      js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
+    },
     sourcemap: true,
     define: buildConstants,
   };

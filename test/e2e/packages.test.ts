@@ -119,10 +119,14 @@ test('a script that uses startNode and startNetwork exits and leaves no director
 
 test('the library loads gRPC only if a UIPort is requested, and an open embedded network does not keep the process alive', async () => {
   const output = await runModule(`
-    import { createRequire } from 'node:module';
+    import { readFileSync } from 'node:fs';
+    import { Session } from 'node:inspector';
     import { createEmbeddedNetwork, EmbeddedNode } from 'peerster';
-    const { cache } = createRequire(import.meta.url);
-    const loaded = () => Object.keys(cache).some((path) => path.includes('grpc-js'));
+    const [session, chunks] = [new Session(), []];
+    session.connect();
+    session.on('Debugger.scriptParsed', ({ params: { url } }) => url.includes('/dist/library/') && chunks.push(url));
+    session.post('Debugger.enable');
+    const loaded = () => chunks.some((url) => readFileSync(new URL(url), 'utf8').includes('@grpc/grpc-js/build'));
     const network = await createEmbeddedNetwork({ topology: 'ring', nodes: 5 });
     await network.node('n1').send('hello');
     console.log(await network.awaitConverged(), await network.node('n9').info().catch(({ reason }) => reason));
