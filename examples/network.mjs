@@ -7,7 +7,7 @@ const network = await createEmbeddedNetwork({ topology: 'line', nodes: 6, seed: 
 await network.partition(['n1', 'n2', 'n3']);
 await network.node('n1').send('hello');
 await network.advance(2_000); // Two seconds of virtual time pass almost instantly.
-console.log((await network.explain({ origin: 'n1', id: 1, node: 'n6' })).description);
+console.log((await network.explain({ rumor: { origin: 'n1', id: 1, node: 'n6' } })).description);
 
 await network.heal();
 await network.awaitConverged();

@@ -74,7 +74,7 @@ export interface EmbeddedNodeOptions
 /** Options for {@link EmbeddedNode.send}. */
 export interface EmbeddedSendOptions extends AttributeSource {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
-  readonly to?: string | undefined;
+  readonly destination?: string | undefined;
   /** Topic of the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster. Default: no topic. */
   readonly topic?: string | undefined;
 }
@@ -233,7 +233,7 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Publishes a rumor to all nodes, or sends a private message if `to` is set. Resolves when this node has accepted the
+   * Publishes a rumor to all nodes, or sends a private message if `destination` is set. Resolves when this node has accepted the
    * message and, if the node has a data directory, persisted it. A rumor first waits, without a time limit, while too
    * many earlier messages have reached none of the reachable neighbors (backpressure).
    *
@@ -244,16 +244,17 @@ export class EmbeddedNode implements AsyncDisposable {
   send(payload: string | Uint8Array, options: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
       const content = createContent(payload, pickAttributes(options));
-      const { to } = options;
-      const text = to === undefined ? '' : toPrivateText(content);
+      const { destination } = options;
+      const text = destination === undefined ? '' : toPrivateText(content);
       await this.udp.ready();
-      if (to !== undefined) await awaitRoute(this.udp, { text, destination: to });
+      if (destination !== undefined) await awaitRoute(this.udp, { text, destination });
       const publish = (): VisibleEntry =>
         this.udp.command((node) => {
-          const position = to === undefined ? node.publish(content) : node.services.sendPrivate(text, to);
+          const position =
+            destination === undefined ? node.publish(content) : node.services.sendPrivate(text, destination);
           return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
         });
-      const entry = await withBackpressure(this.udp, publish, {}, to !== undefined);
+      const entry = await withBackpressure(this.udp, publish, {}, destination !== undefined);
       await this.udp.storage?.saved();
       return this.toMessage(entry);
     });

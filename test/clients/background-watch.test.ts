@@ -8,7 +8,7 @@ import { openNetwork } from '../support/open-network.js';
 
 const STALL_MS = 400;
 const QUICK: InternalWatchOptions = { stallTimeout: STALL_MS };
-const CLUSTER = { shape: { $case: 'networkFile', value: 'join: n1\nnodes: 3' }, seed: 7 } as const;
+const CLUSTER = { join: 'n1', nodes: 3, seed: 7 } as const;
 
 async function open<Item>(starting: StartingWatch<Item>): Promise<Watch<Item>> {
   onTestFinished(async () => void (await starting.return()));
@@ -55,7 +55,7 @@ test('a loop fails if its message needs the clock, and next() then receives the 
   const all = await open(network.watch(QUICK));
   const direct = await open(n3.watch({ ...QUICK, filter: { conversation: 'n2' } }));
   await n1.send('hello');
-  await n2.send('secret', { to: 'n3' });
+  await n2.send('secret', { destination: 'n3' });
   await Promise.all([readInLoop(rumors), readInLoop(all), readInLoop(all)]); // The senders' own copies.
   await Promise.all([
     expect(readInLoop(rumors)).rejects.toThrow(/rumor 1 from n1 is on its way to n2.*watch\.next\(\)/),

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ClientError, Status } from 'nice-grpc';
@@ -13,6 +12,7 @@ import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import { RunResult } from '../../clients/typescript/src/run-result.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
+import { checkDelivery } from '../../clients/typescript/src/testing/grade.js';
 import { watch } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
@@ -56,33 +56,31 @@ test('isUnreachable returns true for the error from a call to a closed port', as
 });
 
 test('the error of a timed-out call states whether a retry is safe', async () => {
-  const silent = createServer().listen(0, '127.0.0.1');
-  await once(silent, 'listening');
-  const network = Network.connect(`127.0.0.1:${(silent.address() as { port: number }).port}`, 'net1');
-  const shortTimeout = () => ({ signal: AbortSignal.timeout(50) });
+  const network = await Network.open((await startTestServer()).address, '', { nodes: 3 });
+  const signal = AbortSignal.timeout(0);
+  await once(signal, 'abort');
   const timedOut = 'timed out; the call may still take effect';
   const calls = [
-    [network.report(shortTimeout()), 'GetReport timed out'],
-    [network.kill(['n1'], shortTimeout()), `CrashNodes ${timedOut}, but it is safe to retry`],
-    [network.partition(['n1'], shortTimeout()), `AddFaults ${timedOut}, so check the result before you retry`],
+    [network.report({ signal }), 'GetReport timed out'],
+    [network.kill(['n1'], { signal }), `CrashNodes ${timedOut}, but it is safe to retry`],
+    [network.partition(['n1'], { signal }), `AddFaults ${timedOut}, so check the result before you retry`],
     [
-      network.node('n1').send('hello', shortTimeout()),
+      network.node('n1').send('hello', { signal }),
       `SendMessage ${timedOut}, so a retry may publish a duplicate unless both calls use the same request ID`,
     ],
   ] as const;
   for (const [call, message] of calls)
     await expect(call).rejects.toMatchObject({ code: Status.DEADLINE_EXCEEDED, message });
   await network.close();
-  silent.close();
 });
 
 describe('Network and Node', () => {
   test('a restart with keepMemory preserves rumors, and private messages stay out of the version vector', async () => {
-    const network = await openNetwork(LINE);
+    const network = await openNetwork({ topology: 'line', nodes: 2 });
     const [first, second] = [network.node('n1'), network.node('n2')];
     await second.send('for all');
     await network.awaitConverged();
-    await first.send('for one', { to: 'n2' });
+    await first.send('for one', { destination: 'n2' });
     await network.kill(['n1']);
     await network.restart(['n1'], { keepMemory: true });
     expect(await first.versionVector()).toEqual({ n2: 1 });
@@ -110,7 +108,7 @@ describe('Network and Node', () => {
   });
 
   test("a watch measures its timeout on the network's clock, and does not advance that clock if advanceTime is false", async () => {
-    const network = await openNetwork(LINE);
+    const network = await openNetwork({ topology: 'line', nodes: 2 });
     const inbox = await network.node('n2').watch({ timeout: 3_000 });
     await expect(inbox.next()).rejects.toMatchObject({
       reason: 'TIMED_OUT',
@@ -129,10 +127,10 @@ describe('Network and Node', () => {
   });
 
   test('checkDelivery reports missing and duplicate messages', async () => {
-    const network = await openNetwork(LINE);
+    const network = await openNetwork({ topology: 'line', nodes: 2 });
     for (const text of ['hi', 'hi']) await network.node('n1').send(text);
     await network.awaitConverged();
-    expect(await network.checkDelivery(['hi', 'more'])).toEqual(
+    expect(await checkDelivery(network, ['hi', 'more'])).toEqual(
       ['n1', 'n2'].flatMap((name) => [`${name} is missing: more`, `${name} has unexpected messages: hi`]),
     );
   });
@@ -151,8 +149,8 @@ describe('Network and Node', () => {
         .download(metahash, 'named.txt', { sources: ['n4'] })
         .file(),
     ).toMatchObject({ sizeBytes: 11n });
-    await first.send('thanks', { to: 'n4' });
-    await last.send('you are welcome', { to: 'n1' });
+    await first.send('thanks', { destination: 'n4' });
+    await last.send('you are welcome', { destination: 'n1' });
   });
 
   test('Node.messages returns the messages from all pages', async () => {

@@ -2,11 +2,11 @@
 
 import { describe, expect, test } from 'vitest';
 import { MemberChangeReason, MemberState } from '../../src/gen/peerster/v1/node.js';
-import { openNetwork } from '../support/open-network.js';
+import { openNetwork, writeNetworkFile } from '../support/open-network.js';
 
 /** Returns a cluster of four nodes whose member lists are complete. */
 async function openCluster(file = 'join: n1\nnodes: 4\nencrypted: true') {
-  const network = await openNetwork({ shape: { $case: 'networkFile', value: file }, seed: 7 });
+  const network = await openNetwork({ file: writeNetworkFile(file), seed: 7 });
   await network.advance(10_000);
   return network;
 }
@@ -19,8 +19,8 @@ describe('Node membership methods', () => {
     expect((await watch.next()).value).toMatchObject({ kind: 'snapshot', members: { length: 4 } });
     const steps = [
       [() => n3.updateTags({ role: 'db' }), MemberChangeReason.MEMBER_CHANGE_REASON_UPDATED],
-      [() => n3.pause(), MemberChangeReason.MEMBER_CHANGE_REASON_UNREACHABLE],
-      [() => n3.resume(), MemberChangeReason.MEMBER_CHANGE_REASON_RECOVERED],
+      [() => network.pause(n3), MemberChangeReason.MEMBER_CHANGE_REASON_UNREACHABLE],
+      [() => network.resume(n3), MemberChangeReason.MEMBER_CHANGE_REASON_RECOVERED],
       [() => n3.kill(), MemberChangeReason.MEMBER_CHANGE_REASON_UNREACHABLE],
       [() => n3.restart(), MemberChangeReason.MEMBER_CHANGE_REASON_RESTARTED],
       [() => n3.shutdown(), MemberChangeReason.MEMBER_CHANGE_REASON_LEFT],

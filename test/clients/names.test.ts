@@ -68,9 +68,9 @@ async function _misspell({ startNetwork, startNode }: PeersterFixtures, error: P
   await startNode({ peer: [] });
   // @ts-expect-error: misspelled strategy
   await startNode({ strategy: 'trees' });
-  await Network.create('', { strategy: 'tree' });
+  await Network.open('', '', { strategy: 'tree' });
   // @ts-expect-error: misspelled strategy
-  await Network.create('', { strategy: 'trees' });
+  await Network.open('', '', { strategy: 'trees' });
   // @ts-expect-error: misspelled reason
   return error.reason === 'TIMEOUT';
 }

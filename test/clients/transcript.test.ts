@@ -20,7 +20,7 @@ const METAHASH = '1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a37089
 const CONTENT = Uint8Array.from({ length: 20_000 }, (_, index) => index % 251);
 
 const createOnServer = async (options: NetworkOptions): Promise<Network> =>
-  Network.create((await startTestServer()).address, options);
+  Network.open((await startTestServer()).address, '', options);
 
 // The Python and Go suites also run the transcript on the processes engine.
 test.each([
@@ -29,7 +29,8 @@ test.each([
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL, createOnServer],
 ])('the client completes the reference sequence of API calls: %s', { tags: ['slow'] }, async (_, engine, open) => {
   const settings = { antiEntropy: 1_000, searchTimeout: 3_000 };
-  const network = await open({ engine, seed: 7, topology: 'line', nodes: 5, settings, maxOutputLines: 2_000 });
+  const name = engine === NetworkEngine.NETWORK_ENGINE_LOCAL ? 'local' : 'emulated';
+  const network = await open({ engine: name, seed: 7, topology: 'line', nodes: 5, settings, maxOutputLines: 2_000 });
   try {
     await step1Create(network);
     await step2AddAPeer(network);
@@ -71,7 +72,7 @@ async function step2AddAPeer(network: Network): Promise<void> {
 async function steps3And4SendWatchResume(network: Network): Promise<void> {
   const isServed = network.address !== ''; // An embedded network has no connection to break.
   const proxy = new TcpProxy(network.address);
-  const proxied = isServed ? Network.connect(await proxy.start(), network.name) : network;
+  const proxied = isServed ? await Network.open(await proxy.start(), network.name) : network;
   const watch = await proxied.node('n5').watch();
   expect(await network.node('n1').send('hello')).toMatchObject({ origin: 'n1', id: 1 });
   expect(await network.node('n5').awaitRumors({ n1: 1 })).toEqual({ n1: 1 });
@@ -100,13 +101,13 @@ async function steps7To9PrivateMessage(network: Network): Promise<void> {
   );
   expect(peers).toHaveLength(1);
   const watch = await network.node('n5').watch({ filter: { kind: MessageKind.MESSAGE_KIND_PRIVATE } });
-  expect(await network.node('n1').send('for you alone', { to: 'n5' })).toMatchObject({ id: 0 });
+  expect(await network.node('n1').send('for you alone', { destination: 'n5' })).toMatchObject({ id: 0 });
   await network.advance(100);
   expect(await next(watch)).toMatchObject({ origin: 'n1', text: 'for you alone' });
   await watch.return?.();
   expect(await texts(network.node('n5'), { conversation: 'n1' })).toEqual(['for you alone']);
   expect(await texts(network.node('n3'), { kind: MessageKind.MESSAGE_KIND_PRIVATE })).toEqual([]);
-  expect(await rejectionOf(network.node('n1').send('undeliverable', { to: 'n9' }))).toMatchObject({
+  expect(await rejectionOf(network.node('n1').send('undeliverable', { destination: 'n9' }))).toMatchObject({
     reason: 'NO_ROUTE',
   });
 }
@@ -141,18 +142,18 @@ async function step12Download(node: Node): Promise<void> {
 
 async function steps13And14Partition(network: Network): Promise<string> {
   const faultId = await network.partition(['n1..n2']);
-  expect((await network.faults()).map(({ id }) => id)).toEqual([faultId]);
+  expect((await network.info()).faults.map(({ id }) => id)).toEqual([faultId]);
   expect(await network.node('n1').send('left')).toMatchObject({ id: 3 });
   expect(await network.node('n5').send('right')).toMatchObject({ id: 2 });
-  expect(await network.runUntilDelivered({ n1: 3 }, ['n1..n2'])).toBe(true);
-  expect(await network.runUntilDelivered({ n5: 2 }, ['n3..n5'])).toBe(true);
+  await network.node('n2').awaitRumors({ n1: 3 });
+  for (const name of ['n3', 'n4']) await network.node(name).awaitRumors({ n5: 2 });
   await network.advance(500);
   expect(await network.node('n3').versionVector()).toEqual({ n1: 2, n5: 2 });
   return faultId;
 }
 
 async function steps15And16Explain(network: Network, faultId: string): Promise<void> {
-  const { converged, missing } = await network.explain({ origin: 'n1', id: 3, node: 'n5' });
+  const { converged, missing } = await network.explain({ rumor: { origin: 'n1', id: 3, node: 'n5' } });
   expect([converged, missing.length]).toEqual([false, 1]);
   expect(missing[0]).toMatchObject({ node: 'n5', origin: 'n1', firstId: 3, lastId: 3 });
   expect(missing[0]?.replicas.toSorted()).toEqual(['n1', 'n2']);
@@ -164,7 +165,7 @@ async function steps15And16Explain(network: Network, faultId: string): Promise<v
 
 async function step17Heal(network: Network, faultId: string): Promise<void> {
   expect(await network.heal([faultId])).toEqual([faultId]);
-  expect(await network.faults()).toEqual([]);
+  expect((await network.info()).faults).toEqual([]);
   expect(await network.awaitConverged()).toEqual({ n1: 3, n5: 2 });
   expect(await network.explain()).toMatchObject({ converged: true });
 }

@@ -196,8 +196,9 @@ test('network run --attach names each node that it cannot attach and suggests a 
 test('an event loop runs applications on attached nodes through a pause and both kinds of restart', async () => {
   const nodes = await startNodes(['n1', 'n2']);
   const attached = nodes.map(({ name, api, gossip }) => ({ name, apiAddress: api, gossipAddress: gossip }));
-  const { address } = await startTestServer();
-  await using network = await Network.create(address, { topology: 'line', nodes: 2, engine: 'attached', attached });
+  const { address, networks } = await startTestServer();
+  await networks.createNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 2 } }, attached });
+  await using network = await Network.open(address);
   await using loop = new EventLoop(network);
   const inboxes = await loop.start((app) => {
     const texts: string[] = [];

@@ -5,7 +5,7 @@ import { startNetwork } from '../../clients/typescript/src/testing/start.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { startNode } from '../api/embedded-node/test-nodes.js';
-import { openNetwork } from '../support/open-network.js';
+import { openNetwork, writeNetworkFile } from '../support/open-network.js';
 import { runCommand } from '../support/run-command.js';
 import { runScenarioOnce } from '../support/scenarios.js';
 import { newDirectory } from '../support/test-directory.js';
@@ -103,7 +103,7 @@ timeline: [{ at: 1 s, crash: n1 }, { at: 1100 ms, restart: n1, memory: lost }, {
 
   test('GetNode reports a stall on a link that carries Statuses but not the message', async () => {
     const file = 'nodes: 2\ntopology: line\ncluster: red\nlinks: { mtu: 200 B }';
-    const network = await openNetwork({ shape: { $case: 'networkFile', value: file } });
+    const network = await openNetwork({ file: writeNetworkFile(file) });
     await network.node('n1').send('x'.repeat(500));
     await network.advance(40_000);
     expect((await network.node('n2').info()).stalls).toMatchObject([

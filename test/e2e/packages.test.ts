@@ -108,7 +108,7 @@ test('a script that uses startNode and startNetwork exits and leaves no director
           await node.close();
           return node;
         },
-        async 'failed to start'() { await startNetwork({ ...${line}, links: { loss: 7 } }).catch(() => {}); },
+        async 'failed to start'() { await startNetwork({ ...${line}, loss: 7 }).catch(() => {}); },
       };
       for (const [how, leave] of Object.entries(left)) console.log(how + ': ' + ((await leave())?.program.directory ?? ''));`);
   const [text, status, ...ended] = output.trimEnd().split('\n');
@@ -195,7 +195,7 @@ test.concurrent('the TypeScript scripts in the documentation run as plain ES mod
     'timeout(5_000)': 'timeout(500)',
     // Use three nodes in virtual time, because ten nodes on sockets take 10 s and need an idle machine.
     'nodes: 10': 'nodes: 3',
-    "submission('students/ann')": JSON.stringify(program),
+    "'students/ann'": JSON.stringify(program),
   };
   const scripts = TYPESCRIPT.filter((block) => !isVitest(block));
   for (const { name, text } of scripts) {
@@ -222,14 +222,15 @@ const FAILS_IN_VITEST = `
   test('fails', async ({ startNetwork, startNode }) => {
     const line = await startNetwork({ topology: 'line', nodes: 3 });
     const [alice, bob] = [await startNode({ name: 'alice' }), await startNode({ name: 'bob' })];
-    directories.push(...[line, alice, bob].map(({ program }) => program.directory));
+    directories.push(...[alice, bob].map(({ program }) => program.directory));
     await alice.send('hello');
     await bob.kill();
     await line.partition(['n3']);
     await line.node('n1').send('hello');
-    expect(await line.runUntilDelivered({ n1: 1 }, ['n3'], { timeout: 1_000 })).toBe(true);
+    await line.advance(1_000);
+    expect((await line.explain()).converged).toBe(true);
   });
-  test('the failed test leaves no directories', () => expect(directories.map((directory) => existsSync(directory))).toEqual([false, false, false]));
+  test('the failed test leaves no directories', () => expect(directories.map((directory) => existsSync(directory))).toEqual([false, false]));
 `;
 
 test.concurrent('the documented Vitest examples pass, and a failing test prints node and network diagnostics before cleanup', async () => {

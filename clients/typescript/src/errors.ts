@@ -144,6 +144,14 @@ export function invalidRequestError(message: string): PeersterError {
   return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
 }
 
+/** Throws `UNSUPPORTED` if fake timers have replaced `process.nextTick`, without which Node.js streams hang. */
+export function requireRealNextTick(): void {
+  if (typeof process !== 'undefined' && 'clock' in Reflect.get(process, 'nextTick'))
+    throw unsupportedError(
+      'Node.js sockets do not work while process.nextTick is faked; remove "nextTick" from toFake',
+    );
+}
+
 /** Returns `error` as a PeersterError if it is transient, otherwise undefined. Also accepts unconverted gRPC errors. */
 export function asTransientError(error: unknown): PeersterError | undefined {
   const converted = error instanceof ClientError ? new PeersterError(error.code, '', error.details) : error;
@@ -158,6 +166,7 @@ const READ_ONLY_METHOD = /^(Get|List|Watch|Await|Explain)/;
 const NON_IDEMPOTENT_METHODS = new Set([
   'CreateNetwork',
   'AddNodes',
+  'RestartNodes',
   'AddFaults',
   'RunTimeline',
   'Advance',

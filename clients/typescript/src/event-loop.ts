@@ -107,7 +107,7 @@ interface ScheduledCall {
  *   app.callLater(1_000 * app.random(), () => app.node.send(`hello from ${app.name}`));
  *   return texts;
  * });
- * await loop.runUntil(() => [...inboxes.values()].every((texts) => texts.length === network.size));
+ * await loop.runUntil(() => [...inboxes.values()].every((texts) => texts.length === network.nodes.length));
  * ```
  */
 export class EventLoop implements AsyncDisposable {

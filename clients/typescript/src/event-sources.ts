@@ -60,7 +60,7 @@ export class NetworkSource implements EventSource {
   }
 
   async select(selectors: readonly string[]): Promise<readonly Node[]> {
-    await this.network.refresh();
+    await this.network.nodeStatuses();
     const names = this.network.nodes.map(({ name }) => name);
     const selected = new Set(selectors.flatMap((selector) => resolveSelector(selector, names)));
     return names.filter((name) => selected.has(name)).map((name) => this.network.node(name));

@@ -1,8 +1,22 @@
 // Helpers that create common faults for `Network.addFaults`. Build other faults with `network.Fault.fromPartial`.
 
-import { DelayFault, Fault } from '../../../src/gen/peerster/v1alpha/network.js';
+import { type DeepPartial, Fault } from '../../../src/gen/peerster/v1alpha/network.js';
 import { toDuration } from './durations.js';
-import { type NodeSelector, selectNodes } from './selection.js';
+import { invalidRequestError } from './errors.js';
+import { rejectUnknownOptions } from './options.js';
+import { type NodeArguments, type NodeSelector, requireNodes, splitArguments } from './selection.js';
+
+/** Options for faults that affect links. */
+export interface LinkFaultOptions {
+  /** Restricts the fault to the links of these nodes. Default: all links. */
+  readonly at?: NodeSelector;
+}
+
+/** Options for a partition. */
+export interface PartitionOptions {
+  /** If true, only packets from an earlier group to a later group are dropped. Default: false. */
+  readonly oneWay?: boolean;
+}
 
 /** Returns a copy of `fault` that heals automatically after `ms` milliseconds of network time. */
 export function withDuration(ms: number, fault: Fault): Fault {
@@ -10,42 +24,95 @@ export function withDuration(ms: number, fault: Fault): Fault {
 }
 
 /** Returns a fault that drops all packets between groups. Nodes that are in no group form one additional group. */
-export function partition(...groups: readonly NodeSelector[]): Fault {
-  const selections = groups.map((group) => selectNodes(group));
+export function partition(...args: NodeArguments<PartitionOptions>): Fault {
+  const [groups, { oneWay = false }] = splitArguments(args);
+  if (groups.length === 0)
+    throw invalidRequestError("a partition requires at least one group, for example partition(['n1', 'n2'])");
+  const selections = groups.map((group) => requireNodes(group));
   // In a partition, a group of all nodes gets only the nodes that no other group selects.
   const hasRemainder = selections.some(({ all, names, count }) => !count && (all || names?.includes('*')));
-  const selection = { groups: hasRemainder ? selections : [...selections, { all: true }] };
+  const selection = { groups: hasRemainder ? selections : [...selections, { all: true }], oneWay };
   return Fault.fromPartial({ selection, kind: { $case: 'linkFailure', value: {} } });
 }
 
-/** Returns a fault that drops each packet on every link with the given probability, from 0 to 1. */
-export function loss(probability: number): Fault {
-  return Fault.fromPartial({ kind: { $case: 'loss', value: probability } });
-}
-
-/** Returns a fault that delays each packet on every link by `ms` milliseconds. */
-export function delay(ms: number): Fault {
-  const value = DelayFault.fromPartial({ distribution: { $case: 'constant', value: toDuration(ms) } });
-  return Fault.fromPartial({ kind: { $case: 'delay', value } });
-}
-
-/** Returns a fault that duplicates each packet on every link with the given probability, from 0 to 1. */
-export function duplication(probability: number): Fault {
-  return Fault.fromPartial({ kind: { $case: 'duplication', value: probability } });
+/** Returns a fault that drops each packet with the given probability, from 0 to 1. */
+export function loss(probability: number, options: LinkFaultOptions = {}): Fault {
+  return linkFault({ $case: 'loss', value: probability }, options);
 }
 
 /**
- * Returns a fault that drops the packets that exceed `bytes` on every link, like a path that drops IP fragments. The
- * size includes 28 bytes of IP and UDP headers.
+ * Returns a fault that drops packets in bursts, using the Gilbert-Elliott model.
+ *
+ * @param goodToBad - Probability per packet that a link enters the bad state.
+ * @param badToGood - Probability per packet that a link returns to the good state.
+ * @param options - `lossWhenGood` (default: 0) and `lossWhenBad` (default: 1) are the loss probabilities in each state.
  */
-export function mtu(bytes: number): Fault {
-  return Fault.fromPartial({ kind: { $case: 'mtu', value: BigInt(bytes) } });
+export function burstLoss(
+  goodToBad: number,
+  badToGood: number,
+  {
+    lossWhenGood = 0,
+    lossWhenBad,
+    ...options
+  }: LinkFaultOptions & { lossWhenGood?: number; lossWhenBad?: number } = {},
+): Fault {
+  return linkFault({ $case: 'burstLoss', value: { goodToBad, badToGood, lossWhenGood, lossWhenBad } }, options);
+}
+
+/**
+ * Returns a fault that delays each packet by `ms` milliseconds.
+ *
+ * @param options - If `maxDelay` is set, the delay is uniformly distributed between `ms` and `maxDelay` milliseconds.
+ */
+export function delay(ms: number, { maxDelay, ...options }: LinkFaultOptions & { maxDelay?: number } = {}): Fault {
+  const distribution =
+    maxDelay === undefined
+      ? ({ $case: 'constant', value: toDuration(ms) } as const)
+      : ({ $case: 'uniform', value: { min: toDuration(ms), max: toDuration(maxDelay) } } as const);
+  return linkFault({ $case: 'delay', value: { distribution } }, options);
+}
+
+/** Returns a fault that duplicates each packet with the given probability, from 0 to 1. */
+export function duplication(probability: number, options: LinkFaultOptions = {}): Fault {
+  return linkFault({ $case: 'duplication', value: probability }, options);
+}
+
+/** Returns a fault that flips one bit of each packet with the given probability, from 0 to 1. */
+export function corruption(probability: number, options: LinkFaultOptions = {}): Fault {
+  return linkFault({ $case: 'corruption', value: probability }, options);
+}
+
+/**
+ * Returns a fault that limits the bandwidth of each link in each direction.
+ *
+ * @param options - Excess packets wait in a queue of `queueBytes` (default: 64 KiB), and are dropped if it is full.
+ */
+export function bandwidth(
+  bytesPerSecond: number,
+  { queueBytes, ...options }: LinkFaultOptions & { queueBytes?: number } = {},
+): Fault {
+  const value = {
+    bytesPerSecond: BigInt(bytesPerSecond),
+    queueBytes: queueBytes === undefined ? undefined : BigInt(queueBytes),
+  };
+  return linkFault({ $case: 'bandwidth', value }, options);
+}
+
+/**
+ * Returns a fault that drops the packets that exceed `bytes`, like a path that drops IP fragments. The size includes 28
+ * bytes of IP and UDP headers.
+ */
+export function mtu(bytes: number, options: LinkFaultOptions = {}): Fault {
+  return linkFault({ $case: 'mtu', value: BigInt(bytes) }, options);
 }
 
 /** Returns a fault that delays each packet that the given nodes send or receive by `ms` milliseconds. */
-export function slow(ms: number, ...nodes: readonly NodeSelector[]): Fault {
-  return Fault.fromPartial({
-    selection: { senders: selectNodes(...nodes) },
-    kind: { $case: 'slow', value: { delay: toDuration(ms) } },
-  });
+export function slow(nodes: NodeSelector, ms: number): Fault {
+  return linkFault({ $case: 'slow', value: { delay: toDuration(ms) } }, { at: nodes });
+}
+
+function linkFault(kind: DeepPartial<Fault>['kind'], options: LinkFaultOptions): Fault {
+  rejectUnknownOptions(options, ['at']);
+  const selection = options.at === undefined ? undefined : { senders: requireNodes(options.at) };
+  return Fault.fromPartial({ kind, selection });
 }

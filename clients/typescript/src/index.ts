@@ -20,18 +20,18 @@ export {
   Outcome,
   ProgramInterface,
 } from '../../../src/gen/peerster/v1alpha/network.js';
-export type { Connection, ConnectOptions, NodeTarget } from './connect.js';
+export type { ConnectOptions, NodeTarget } from './connect.js';
 export type { Credentials } from './credentials.js';
 export { type ErrorReason, PeersterError } from './errors.js';
 export { type Application, EventLoop, type Handler, type Timer } from './event-loop.js';
 export * as faults from './faults.js';
 export type { Download, Search } from './files.js';
 export type { MemberUpdate, MemberWatchOptions } from './member-watch.js';
-export { Network } from './network.js';
+export { type ExplainQuery, Network } from './network.js';
 export type { EngineName, NetworkOptions, StrategyNameOrPath } from './network-options.js';
 export { Node, type NodeOrAddress, type SendBatchOptions, type SendOptions } from './node.js';
 export type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 export { RunResult } from './run-result.js';
-export type { NodeOrName, NodeSelector } from './selection.js';
+export type { NodeArguments, NodeOrName, NodeSelector } from './selection.js';
 export type { VersionVector } from './values.js';
 export type { StartingWatch, Watch, WatchOptions } from './watch.js';

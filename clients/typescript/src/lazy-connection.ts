@@ -6,7 +6,7 @@ import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
-import { CLIENT_CLOSED, explainTimeout, PeersterError } from './errors.js';
+import { CLIENT_CLOSED, explainTimeout, PeersterError, requireRealNextTick } from './errors.js';
 
 /**
  * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
@@ -94,6 +94,7 @@ class ActiveCalls {
   /** Runs a call. `start` receives `options` with a signal that also aborts when the connection closes. */
   async *track(options: CallOptions, start: (options: CallOptions) => AsyncGenerator): AsyncGenerator {
     if (this.isClosed) throw closedError();
+    requireRealNextTick();
     const { signal } = options;
     const call = new AbortController();
     this.controllers.add(call);

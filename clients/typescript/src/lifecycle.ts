@@ -1,4 +1,4 @@
-// Killing, restarting, pausing and resuming a node. A node's own API cannot do this, so `Node` delegates to whatever
+// Killing and restarting a node. A node's own API cannot do this, so `Node` delegates to whatever
 // runs the node: a network server, or the process that `startNode` started (testing/start.ts).
 
 import {
@@ -25,25 +25,17 @@ export interface NodeLifecycle {
   kill(options: CallOptions): Promise<unknown>;
   /** Returns the node's gossip address after the restart. */
   restart(options: RestartOptions): Promise<string | undefined>;
-  pause(options: CallOptions): Promise<unknown>;
-  resume(options: CallOptions): Promise<unknown>;
 }
 
 /** Lifecycle of a node that the client connected to but did not start. Every method fails with `UNSUPPORTED`. */
 export const UNMANAGED_LIFECYCLE: NodeLifecycle = {
   kill: () => rejectUnmanaged('kill'),
   restart: () => rejectUnmanaged('restart'),
-  pause: () => rejectOutsideNetwork('pause'),
-  resume: () => rejectOutsideNetwork('resume'),
 };
 
 function rejectUnmanaged(verb: string): Promise<never> {
   const message = `cannot ${verb} a node that this client did not start; the node must be started by startNode() or be part of a network`;
   return Promise.reject(unsupportedError(message));
-}
-
-function rejectOutsideNetwork(verb: string): Promise<never> {
-  return Promise.reject(unsupportedError(`cannot ${verb} a standalone node; the node must be part of a network`));
 }
 
 /** Returns the lifecycle of the node `name` in a network. */
@@ -53,13 +45,11 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
     isInNetwork: true,
     kill: (options) => rpc.crashNodes(request, options),
     restart: async (options) => (await restartNodes(rpc, request, options))[0]?.gossipAddress,
-    pause: (options) => rpc.pauseNodes(request, options),
-    resume: (options) => rpc.resumeNodes(request, options),
   };
 }
 
 /**
- * Restarts the selected nodes that are down. The request always specifies whether the nodes keep their in-memory state,
+ * Restarts the selected nodes. The request always specifies whether the nodes keep their in-memory state,
  * rather than relying on the server's default.
  */
 export async function restartNodes(

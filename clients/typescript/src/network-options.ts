@@ -1,12 +1,16 @@
 // Options for creating a network, and their conversion to a CreateNetwork request.
 
+import { readFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import {
   type CreateNetworkRequest,
   type DeepPartial,
+  type ExternalProgram,
   NetworkEngine,
-  type NewNode,
 } from '../../../src/gen/peerster/v1alpha/network.js';
+import { toDuration } from './durations.js';
 import { invalidRequestError } from './errors.js';
+import { rejectUnknownOptions } from './options.js';
 
 /** Name of an engine. `emulated` runs in virtual time; the other engines use real sockets. */
 export type EngineName = 'emulated' | 'local' | 'processes' | 'attached';
@@ -24,35 +28,78 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
   attached: NetworkEngine.NETWORK_ENGINE_ATTACHED,
 };
 
+const DEFAULT_NODE_COUNT = 5;
+
+/** Options that a network file replaces. */
+const REPLACED_BY_FILE = [
+  'topology',
+  'nodes',
+  'settings',
+  'join',
+  'membership',
+  'tags',
+  'encrypted',
+  'delay',
+  'loss',
+  'external',
+] as const;
+const ALLOWED_WITH_FILE = ['file', 'files', 'engine', 'seed', 'strategy', 'cluster', 'maxOutputLines', 'storage'];
+
 /**
- * Describes a network to create. Every field of CreateNetworkRequest (docs/reference/api.md) is also accepted.
+ * Describes a network to create. The default is an emulated ring of five nodes. Paths are relative to the current
+ * directory.
  *
  * @example
  * ```ts
  * const options: NetworkOptions = { topology: 'ring', nodes: 5, engine: 'local', seed: 7 };
  * ```
  */
-export interface NetworkOptions<Strategy extends string = StrategyNameOrPath>
-  extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed' | 'strategy'> {
+export interface NetworkOptions {
   /**
-   * Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a
-   * number. Omit it if `join` is set, as in `{ nodes: 12, join: ['n1'] }`: the nodes then choose their own neighbors.
+   * Name of the topology, for example `line`, `complete` or `regular:4`, or links such as `[['a', 'b']]`. Default:
+   * `ring`. Omit it if `join` is set, because the nodes then choose their own neighbors.
    */
-  readonly topology?: string | undefined;
-  /**
-   * Number of nodes in the topology. They are named `n1`, `n2` and so on unless `names` is set. Alternatively, a list
-   * of individually configured nodes, as in CreateNetworkRequest.
-   */
-  readonly nodes?: number | readonly DeepPartial<NewNode>[] | undefined;
-  /** Engine that runs the nodes. Default: `emulated`, unless the network file or `program` requires another engine. */
-  readonly engine?: EngineName | NetworkEngine | undefined;
+  readonly topology?: string | readonly (readonly [string, string])[] | undefined;
+  /** Number of nodes with a named topology or `join`. They are named `n1`, `n2` and so on. Default: 5. */
+  readonly nodes?: number | undefined;
+  /** Path of a network file (docs/reference/network-file.md), which describes the nodes, links and settings. */
+  readonly file?: string | undefined;
+  /** Additional files that the network file references, relative to the network file. */
+  readonly files?: readonly string[] | undefined;
+  /** Engine that runs the nodes. Default: `emulated`, unless the network file or `external` requires another engine. */
+  readonly engine?: EngineName | undefined;
   /**
    * Dissemination strategy. A custom strategy requires a server that was started with `--allow-strategies`. Default:
    * the network file's strategy, `mongering` if there are external nodes, and `tree` otherwise.
    */
-  readonly strategy?: Strategy | undefined;
+  readonly strategy?: StrategyNameOrPath | undefined;
   /** Seed for all randomness, at most 2^53 - 1. The same seed reproduces an emulated run. Default: a random seed. */
   readonly seed?: number | bigint | undefined;
+  /** Protocol settings by name, in the units listed in docs/reference/settings.md. */
+  readonly settings?: Readonly<Record<string, number>>;
+  /** Name of the cluster that all nodes belong to (docs/concepts/clusters.md). */
+  readonly cluster?: string;
+  /** Seeds of a self-organizing cluster, for example `['n1']`. */
+  readonly join?: string | readonly string[];
+  /** Whether the nodes keep member lists and detect failures over the links of `topology`. */
+  readonly membership?: boolean;
+  /** Initial tags of every node. Requires `join` or `membership`. */
+  readonly tags?: Readonly<Record<string, string>>;
+  /** Whether the nodes share a cluster key and encrypt all datagrams. */
+  readonly encrypted?: boolean;
+  /** Latency of every link, in milliseconds. */
+  readonly delay?: number | undefined;
+  /** Packet loss probability of every link, from 0 to 1. */
+  readonly loss?: number | undefined;
+  /** Number of output lines to retain per node for `Network.output`. */
+  readonly maxOutputLines?: number;
+  /**
+   * External program that every node runs (docs/guides/external-nodes.md). If this is the path of a directory, the
+   * server detects the build and start commands from its files.
+   */
+  readonly external?: string | DeepPartial<ExternalProgram> | undefined;
+  /** Whether each node persists its log, so that its messages survive a restart. */
+  readonly storage?: boolean;
 }
 
 /**
@@ -60,25 +107,70 @@ export interface NetworkOptions<Strategy extends string = StrategyNameOrPath>
  *
  * @throws {PeersterError} `INVALID_REQUEST` if the options contradict each other or the engine is unknown.
  */
-export function toCreateRequest(options: NetworkOptions<string>): DeepPartial<CreateNetworkRequest> {
-  const { topology, nodes = [], engine, seed, strategy, ...rest } = options;
-  const request: DeepPartial<CreateNetworkRequest> = { ...rest };
-  if (typeof nodes !== 'number') request.nodes = [...nodes];
-  if (engine !== undefined) request.engine = toEngine(engine);
-  if (strategy !== undefined) request.strategy = strategy;
-  if (seed !== undefined) request.seed = BigInt(seed);
-  if (topology === undefined && typeof nodes !== 'number') return request;
-  if (request.shape !== undefined)
-    throw invalidRequestError('the shape option cannot be combined with the topology option or a node count');
-  const count = typeof nodes === 'number' ? nodes : request.names?.length;
-  if (count === undefined)
-    throw invalidRequestError(`topology "${topology}" requires a number of nodes, such as nodes: 5`);
-  const name = topology ?? (request.join?.length ? '' : 'ring');
-  return { ...request, shape: { $case: 'topology', value: { name, nodes: count } } };
+export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetworkRequest> {
+  rejectUnknownOptions(options, [...REPLACED_BY_FILE, ...ALLOWED_WITH_FILE]);
+  const {
+    topology: _topology,
+    nodes: _nodes,
+    engine,
+    seed,
+    strategy = '',
+    join = [],
+    delay,
+    loss,
+    external,
+    ...rest
+  } = options;
+  return {
+    ...rest,
+    shape: toShape(options),
+    files: readFiles(options),
+    strategy: isCustomStrategy(strategy) ? resolve(strategy) : strategy,
+    join: [join].flat(),
+    ...(engine !== undefined && { engine: ENGINES[parseEngine(engine, 'engine')] }),
+    ...(seed !== undefined && { seed: BigInt(seed) }),
+    ...((delay ?? loss) !== undefined && { links: toLinkSettings(delay, loss) }),
+    ...(external !== undefined && { program: toProgram(external) }),
+  };
 }
 
-function toEngine(engine: EngineName | NetworkEngine): NetworkEngine {
-  if (typeof engine !== 'string') return engine;
-  if (Object.hasOwn(ENGINES, engine)) return ENGINES[engine];
-  throw invalidRequestError(`invalid engine "${engine}": must be one of ${Object.keys(ENGINES).join(', ')}`);
+/** Validates the name of an engine. `source` names the option or variable in the error message. */
+export function parseEngine(name: string, source: string): EngineName {
+  if (Object.hasOwn(ENGINES, name)) return name as EngineName;
+  throw invalidRequestError(`invalid ${source} "${name}": must be one of ${Object.keys(ENGINES).join(', ')}`);
+}
+
+/** Returns whether a strategy is the path of a custom strategy. */
+export function isCustomStrategy(strategy = ''): boolean {
+  return /[./\\]/.test(strategy);
+}
+
+function toShape(options: NetworkOptions): DeepPartial<CreateNetworkRequest>['shape'] {
+  const { file, nodes, join = [], topology = join.length > 0 ? '' : 'ring' } = options;
+  if (file !== undefined) {
+    const replaced = REPLACED_BY_FILE.filter((key) => options[key] !== undefined).join(', ');
+    if (replaced !== '')
+      throw invalidRequestError(`the file option cannot be combined with ${replaced}; use the network file instead`);
+    return { $case: 'networkFile', value: readFileSync(file, 'utf8') };
+  }
+  if (typeof topology === 'string')
+    return { $case: 'topology', value: { name: topology, nodes: nodes ?? DEFAULT_NODE_COUNT } };
+  if (nodes !== undefined) throw invalidRequestError('a list of links defines its own nodes; omit the nodes option');
+  return { $case: 'edges', value: { links: topology.map(([a, b]) => ({ a, b })) } };
+}
+
+/** Reads the files that the server needs, because the server may run in another directory or on another machine. */
+function readFiles({ file = '', files = [] }: NetworkOptions): Record<string, Uint8Array> {
+  if (file === '' && files.length > 0) throw invalidRequestError('the files option requires the file option');
+  return Object.fromEntries(files.map((path) => [path, readFileSync(resolve(dirname(file), path))]));
+}
+
+function toLinkSettings(delay: number | undefined, loss = 0): DeepPartial<CreateNetworkRequest>['links'] {
+  if (delay === undefined) return { loss };
+  return { loss, delay: { distribution: { $case: 'constant', value: toDuration(delay) } } };
+}
+
+function toProgram(external: string | DeepPartial<ExternalProgram>): DeepPartial<ExternalProgram> {
+  const program = typeof external === 'string' ? { directory: external } : external;
+  return program.directory ? { ...program, directory: resolve(program.directory) } : program;
 }

@@ -1,8 +1,10 @@
-// The client of a network. It wraps the generated NetworkService client and caches the list of nodes, so that `nodes`,
-// `size` and the nodes' names and addresses are available without a call.
+// The client of a network. It wraps the generated NetworkService client and caches the list of nodes, so that `nodes`
+// and the nodes' names and addresses are available without a call.
 
-import { MessageKind, type NodeMessage } from '../../../src/gen/peerster/v1/node.js';
+import { Status } from 'nice-grpc-common';
+import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import {
+  type CreateNetworkRequest,
   type DeepPartial,
   type ExplainResponse,
   type Fault,
@@ -11,31 +13,38 @@ import {
   type NetworkEventFilter,
   type NetworkNode,
   type NetworkServiceClient,
-  NodeState,
+  type Network as NetworkSummary,
   type RunResult as RunResultMessage,
   type WatchNetworkResponse,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { fromDuration, toDuration } from './durations.js';
-import { invalidStateError } from './errors.js';
-import { partition } from './faults.js';
+import { invalidRequestError, PeersterError } from './errors.js';
+import { type PartitionOptions, partition } from './faults.js';
 import { formatObject, INSPECT } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, restartNodes } from './lifecycle.js';
-import { type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from './network-options.js';
+import { type NetworkOptions, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
-import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
+import { type CallOptions, type RestartOptions, rejectUnknownOptions, type WaitOptions } from './options.js';
 import { RunResult } from './run-result.js';
-import { type NodeOrName, type NodeSelector, nameOf, selectNodes } from './selection.js';
-import { fromVersionVector, readAll, toVersionVector, type VersionVector } from './values.js';
+import { type NodeArguments, type NodeOrName, nameOf, requireNodes, splitArguments } from './selection.js';
+import { readAll, toVersionVector, type VersionVector } from './values.js';
 import type { StartingWatch, WatchOptions } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 const MAX_PAGE_SIZE = 10_000;
 
-/** Any number of node selectors, optionally followed by an options object. */
-type NodeArguments<Options = CallOptions> = NodeSelector[] | [...nodes: NodeSelector[], options: Options];
+/** Selects what {@link Network.explain} investigates. Set at most one field. */
+export interface ExplainQuery {
+  /** A rumor, and the node that it has not reached. */
+  readonly rumor?: { readonly origin: string; readonly id: number; readonly node: string };
+  /** Recent private messages, selected by sender, destination and payload. `{}` selects all of them. */
+  readonly privateMessage?: { readonly origin?: string; readonly destination?: string; readonly text?: string };
+  /** The downloads of a node, or only its download of the file with the given metahash. */
+  readonly download?: { readonly node: string; readonly metahash?: string };
+}
 
 /** A cache entry. The `Node` is created on first use, because a network may have 100,000 nodes. */
 interface NodeEntry extends NodeIdentity {
@@ -45,14 +54,14 @@ interface NodeEntry extends NodeIdentity {
 /**
  * A client for controlling a network whose nodes run in virtual time, on real sockets or as separate processes.
  *
- * Get a `Network` from {@link Network.create}, from `startNetwork` in `peerster/testing`, or from
+ * Get a `Network` from {@link Network.open}, from `startNetwork` in `peerster/testing`, or from
  * `createEmbeddedNetwork` in `peerster`. Methods reject with `PeersterError`; methods that take nodes fail with
  * `UNKNOWN_NODE` for an unknown name. Times are in milliseconds of network time. In an emulated network, time advances
  * while a call waits.
  *
  * @example
  * ```ts
- * await using network = await Network.create('127.0.0.1:10100', { topology: 'ring', nodes: 5 });
+ * await using network = await Network.open('127.0.0.1:10100', 'demo', { topology: 'ring', nodes: 5 });
  * await network.partition(['n1', 'n2'], ['n3']);
  * await network.node('n1').send('hello');
  * await network.heal();
@@ -63,75 +72,67 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   /** The generated NetworkService client, for RPCs and fields that this class does not wrap. */
   readonly rpc: NetworkServiceClient;
   private readonly entries = new Map<string, NodeEntry>();
-  /** Names of the nodes in the order in which they were added. Undefined until the list has been fetched. */
-  private names: Set<string> | undefined;
+  /** Names of the nodes in the order in which they were added. */
+  private readonly names = new Set<string>();
 
-  /** @internal Use {@link Network.create} or {@link Network.connect}. */
-  constructor(
+  private constructor(
     private readonly connection: ServerConnection,
     /** The network's name, which is unique on its server. */
     readonly name: string,
-    /** Whether {@link Network.open} found an existing network instead of creating one. */
-    readonly existed = false,
-    /**
-     * Notes from the server about any input that it ignored and any defaults that it applied when creating the network.
-     */
-    readonly notes: readonly string[] = [],
+    /** The seed of all random choices. The same seed reproduces an emulated run. */
+    readonly seed: number,
   ) {
     this.rpc = connection.networks;
   }
 
   /**
-   * Returns a client for an existing network. The connection opens on the first call. Call {@link Network.refresh}
-   * before you use `nodes` or `size`, or use {@link Network.open} instead.
+   * Opens a network on a running server (`peerster network serve`). With creation options, the call creates the network
+   * if it does not exist. The network exists until it is deleted or the server stops.
    *
-   * @param address - `host:port` of the network server.
-   * @param name - Name of the network. Optional if the server has exactly one network.
+   * @param address - `host:port` of the server.
+   * @param name - Name of the network. Default: the server's only network, or a generated name with creation options.
+   * @param options - Credentials and creation options, for example `{ topology: 'ring', nodes: 5 }`.
+   * @throws {PeersterError} `UNKNOWN_NETWORK` if the network is missing and there are no creation options, or
+   *   `NAME_IN_USE` if it was created with different options. Creation fails with `INVALID_REQUEST`, `INVALID_SETTING`,
+   *   `UNSUPPORTED` or `PROGRAM_FAILED`.
    */
-  static connect(address: string, name = '', credentials: Credentials = {}): Network {
-    return new Network(connectLazily(address, credentials), name);
+  static async open(
+    address: string,
+    name = '',
+    { tls, token, signal, ...creation }: NetworkOptions & Credentials & CallOptions = {},
+  ): Promise<Network> {
+    const connection = connectLazily(address, { tls, token });
+    const options = signal === undefined ? {} : { signal };
+    if (Object.values(creation).some((value) => value !== undefined))
+      return Network.create(connection, { ...toCreateRequest(creation), name, openExisting: name !== '' }, options);
+    return Network.load(connection, connection.networks.getNetwork({ network: name }, options), options);
   }
 
-  /**
-   * Creates a network on a server (`peerster network serve`) and starts its nodes.
-   *
-   * @param server - `host:port` of the server, or a connection, which is closed if the call fails.
-   * @param network - The network to create, for example `{ topology: 'ring', nodes: 5 }`, or a CreateNetworkRequest.
-   *   The type check rejects a misspelled literal `strategy`. The server validates any other string.
-   * @throws {PeersterError} `INVALID_REQUEST`, `INVALID_SETTING`, `NAME_IN_USE`, `UNSUPPORTED` or `PROGRAM_FAILED`.
-   */
-  static async create<Strategy extends string = StrategyNameOrPath>(
-    server: string | ServerConnection,
-    network: NetworkOptions<string extends Strategy ? Strategy : StrategyNameOrPath>,
-    { tls, token, ...options }: CallOptions & Credentials = {},
+  /** @internal Creates a network. The result owns the connection, which is also closed if the call fails. */
+  static create(
+    connection: ServerConnection,
+    request: DeepPartial<CreateNetworkRequest>,
+    options: CallOptions = {},
   ): Promise<Network> {
-    const connection = typeof server === 'string' ? connectLazily(server, { tls, token }) : server;
+    return Network.load(connection, connection.networks.createNetwork(request, options), options);
+  }
+
+  private static async load(
+    connection: ServerConnection,
+    response: Promise<{ network?: NetworkSummary | undefined; notes?: readonly string[] }>,
+    options: CallOptions,
+  ): Promise<Network> {
     try {
-      const response = await connection.networks.createNetwork(toCreateRequest(network), options);
-      const created = new Network(connection, response.network?.name ?? '', response.existed, response.notes);
-      warnAbout(response.notes);
-      await created.refresh(options);
-      return created;
+      const { network: summary, notes = [] } = await response;
+      warnAbout(notes);
+      const { name, seed } = summary as NetworkSummary;
+      const network = new Network(connection, name, Number(seed));
+      await network.nodeStatuses(options);
+      return network;
     } catch (error) {
       await connection.close();
       throw error;
     }
-  }
-
-  /**
-   * Opens the network with the given name, creating it if it does not exist. `existed` reports which case applied.
-   * The network exists until it is deleted or the server stops.
-   *
-   * @param network - The network to create. If the network exists, the fields that are set must match it.
-   * @throws {PeersterError} `NAME_IN_USE` if the existing network does not match, or the errors of `create`.
-   */
-  static open(
-    server: string | ServerConnection,
-    name: string,
-    network: NetworkOptions = {},
-    options: CallOptions & Credentials = {},
-  ): Promise<Network> {
-    return Network.create(server, { ...network, name, openExisting: true }, options);
   }
 
   /** Address of the network server, as `host:port`. Empty for a network in this process. */
@@ -141,17 +142,10 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 
   /**
    * All nodes, including killed and paused nodes, in the order in which they were added. The list reflects this
-   * client's changes. Call {@link Network.refresh} to see changes made by other clients or by a timeline.
-   *
-   * @throws {PeersterError} `INVALID_STATE` after {@link Network.connect}, until `refresh` has been called.
+   * client's changes. Call {@link Network.nodeStatuses} to see changes made by other clients or by a timeline.
    */
   get nodes(): readonly Node[] {
-    return Array.from(this.requireNames(), (name) => this.node(name));
-  }
-
-  /** The number of {@link Network.nodes}. */
-  get size(): number {
-    return this.requireNames().size;
+    return Array.from(this.names, (name) => this.node(name));
   }
 
   /** Iterates over {@link Network.nodes}. */
@@ -174,7 +168,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 
   /** Returns the network's name, size and server address. */
   toString(): string {
-    return formatObject('Network', { name: this.name, size: this.names?.size, address: this.address });
+    return formatObject('Network', { name: this.name, size: this.names.size, address: this.address });
   }
 
   [INSPECT](): string {
@@ -189,28 +183,17 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   /** Returns the node with the given name. If there is no such node, calls on the result fail with `UNKNOWN_NODE`. */
   node(name: string): Node {
     const entry = this.entryOf(name);
-    const target = { node: name, ...(this.name !== '' && { network: this.name }) };
+    const target = { node: name, network: this.name };
     return (entry.node ??= Node.fromConnection({ ...this.connection, close: () => {} }, target, entry));
-  }
-
-  /** Fetches the nodes that are currently running, which excludes killed and paused nodes. */
-  async runningNodes(options: CallOptions = {}): Promise<readonly Node[]> {
-    const statuses = await this.nodeStatuses(options);
-    return statuses.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ name }) => this.node(name));
   }
 
   /** Fetches the state and addresses of every node, and updates {@link Network.nodes}. */
   async nodeStatuses(options: CallOptions = {}): Promise<readonly NetworkNode[]> {
     const request = { network: this.name, pageSize: MAX_PAGE_SIZE };
     const nodes = await readAll((page) => this.rpc.listNodes({ ...request, ...page }, options), 'nodes');
-    this.names = new Set();
+    this.names.clear();
     this.cacheNodes(nodes);
     return nodes;
-  }
-
-  /** Updates {@link Network.nodes} and the nodes' gossip addresses from the server. */
-  async refresh(options: CallOptions = {}): Promise<void> {
-    await this.nodeStatuses(options);
   }
 
   /**
@@ -253,31 +236,30 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *
    * @returns The names of the removed nodes.
    */
-  async remove(...nodes: NodeArguments): Promise<readonly string[]> {
+  async remove(...nodes: NodeArguments<CallOptions>): Promise<readonly string[]> {
     const { names } = await this.rpc.removeNodes(...this.toNodesCall(nodes));
-    for (const name of names) this.names?.delete(name);
+    for (const name of names) this.names.delete(name);
     return names;
   }
 
   /**
-   * Stops nodes abruptly, as in a crash. Nodes that are already down are unaffected.
+   * Stops nodes abruptly, as in a crash.
    *
    * @param nodes - Nodes, names, ranges or patterns, for example `kill('n1', 'n3..n5')`, then optional call options.
-   * @returns The names of the selected nodes.
+   * @returns The names of the affected nodes.
+   * @throws {PeersterError} `INVALID_STATE` if a named node is already down, or if all selected nodes are down.
    */
-  async kill(...nodes: NodeArguments): Promise<readonly string[]> {
+  async kill(...nodes: NodeArguments<CallOptions>): Promise<readonly string[]> {
     return (await this.rpc.crashNodes(...this.toNodesCall(nodes))).names;
   }
 
   /**
-   * Restarts killed nodes. Like real processes, the nodes keep their persistent storage but lose their in-memory state,
-   * unless `keepMemory` is set. Running nodes are unaffected, so `restart('*')` restarts exactly the nodes that are
-   * down. To restart a running node, use `Node.restart`.
+   * Restarts nodes, killing them first if they are running. Like real processes, the nodes keep their persistent storage
+   * but lose their in-memory state, unless `keepMemory` is set.
    *
    * @param nodes - Nodes or names, optionally followed by options, for example `restart('n3', { keepMemory: true })`.
-   * @returns The names of the selected nodes.
-   * @throws {PeersterError} `INVALID_STATE` if a named node is paused, or `UNSUPPORTED` if a node does not support
-   *   `keepMemory`.
+   * @returns The names of the affected nodes.
+   * @throws {PeersterError} `UNSUPPORTED` if a node does not support `keepMemory`.
    */
   async restart(...nodes: NodeArguments<RestartOptions>): Promise<readonly string[]> {
     const restarted = await restartNodes(this.rpc, ...this.toNodesCall(nodes));
@@ -288,20 +270,20 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   /**
    * Suspends nodes until {@link Network.resume} is called.
    *
-   * @returns The names of the selected nodes.
-   * @throws {PeersterError} `INVALID_STATE` if a named node is down.
+   * @returns The names of the affected nodes.
+   * @throws {PeersterError} `INVALID_STATE` if a named node is not running, or if no selected node is running.
    */
-  async pause(...nodes: NodeArguments): Promise<readonly string[]> {
+  async pause(...nodes: NodeArguments<CallOptions>): Promise<readonly string[]> {
     return (await this.rpc.pauseNodes(...this.toNodesCall(nodes))).names;
   }
 
   /**
    * Resumes paused nodes.
    *
-   * @returns The names of the selected nodes.
-   * @throws {PeersterError} `INVALID_STATE` if a named node is down.
+   * @returns The names of the affected nodes.
+   * @throws {PeersterError} `INVALID_STATE` if a named node is not paused. `resume('*')` always succeeds.
    */
-  async resume(...nodes: NodeArguments): Promise<readonly string[]> {
+  async resume(...nodes: NodeArguments<CallOptions>): Promise<readonly string[]> {
     return (await this.rpc.resumeNodes(...this.toNodesCall(nodes))).names;
   }
 
@@ -310,38 +292,13 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     await this.rpc.addLinks({ network: this.name, links: [{ a: nameOf(a), b: nameOf(b) }] }, options);
   }
 
-  /** Removes the link between two nodes, and removes each node from the other's peers. */
+  /**
+   * Removes the link between two nodes, and removes each node from the other's peers.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the nodes are not linked.
+   */
   async unlink(a: NodeOrName, b: NodeOrName, options: CallOptions = {}): Promise<void> {
     await this.rpc.removeLinks({ network: this.name, links: [{ a: nameOf(a), b: nameOf(b) }] }, options);
-  }
-
-  /**
-   * Publishes the rumor `from NAME` at every running node.
-   *
-   * @returns The published texts, for {@link Network.checkDelivery}.
-   */
-  async sendFromAll(options: CallOptions = {}): Promise<readonly string[]> {
-    const nodes = await this.runningNodes(options);
-    for (const node of nodes) await node.send(`from ${node.name}`, options);
-    return nodes.map(({ name }) => `from ${name}`);
-  }
-
-  /**
-   * Checks that the rumors of every running node are exactly `texts`, in any order.
-   *
-   * @returns One line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
-   */
-  async checkDelivery(texts: readonly string[], options: CallOptions = {}): Promise<readonly string[]> {
-    const failures: string[] = [];
-    for (const node of await this.runningNodes(options)) {
-      const actual: string[] = [];
-      for await (const { text, gap } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options))
-        if (gap === undefined) actual.push(text);
-      const [missing, unexpected] = [subtract(texts, actual), subtract(actual, texts)];
-      if (missing.length > 0) failures.push(`${node.name} is missing: ${missing.join(', ')}`);
-      if (unexpected.length > 0) failures.push(`${node.name} has unexpected messages: ${unexpected.join(', ')}`);
-    }
-    return failures;
   }
 
   /**
@@ -352,6 +309,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * @throws {PeersterError} `INVALID_REQUEST`, or `NAME_IN_USE` if an active fault has the same ID.
    */
   async addFaults(faults: readonly DeepPartial<Fault>[], options: CallOptions = {}): Promise<readonly string[]> {
+    if (faults.length === 0)
+      throw invalidRequestError('the list of faults is empty; pass a fault such as faults.loss(0.2)');
     const { ids, notes } = await this.rpc.addFaults({ network: this.name, faults: [...faults] }, options);
     warnAbout(notes);
     return ids;
@@ -361,16 +320,16 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * Partitions the network, so that no packets pass between groups. Nodes that are in no group form one additional
    * group.
    *
-   * @param groups - One argument per group, then optional call options.
+   * @param groups - One argument per group, optionally followed by options such as `{ oneWay: true }`.
    * @returns The fault ID, for {@link Network.heal}.
    * @example
    * ```ts
    * await network.partition(['n1', 'n2'], ['n3']); // Three groups: n1 and n2, n3, and all other nodes.
    * ```
    */
-  async partition(...groups: NodeArguments): Promise<string> {
-    const [selectors, options] = splitArguments(groups);
-    return (await this.addFaults([partition(...selectors)], options))[0] as string;
+  async partition(...groups: NodeArguments<PartitionOptions & CallOptions>): Promise<string> {
+    const [selectors, { oneWay = false, ...options }] = splitArguments(groups);
+    return (await this.addFaults([partition(...selectors, { oneWay })], options))[0] as string;
   }
 
   /**
@@ -380,13 +339,10 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * @returns The IDs of the healed faults.
    * @throws {PeersterError} `UNKNOWN_FAULT`.
    */
-  async heal(ids: string | readonly string[] = [], options: CallOptions = {}): Promise<readonly string[]> {
-    return (await this.rpc.healFaults({ network: this.name, ids: [ids].flat() }, options)).ids;
-  }
-
-  /** Returns the active faults. */
-  faults(options: CallOptions = {}): Promise<readonly Fault[]> {
-    return readAll((page) => this.rpc.listFaults({ network: this.name, ...page }, options), 'faults');
+  async heal(ids?: string | readonly string[], options: CallOptions = {}): Promise<readonly string[]> {
+    if (ids?.length === 0)
+      throw invalidRequestError('no fault ID was given; to heal all faults, call heal() without arguments');
+    return (await this.rpc.healFaults({ network: this.name, ids: [ids ?? []].flat() }, options)).ids;
   }
 
   /**
@@ -423,61 +379,37 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
-   * Advances time until the selected nodes have every rumor that a version vector covers.
+   * Runs the network until matching events have occurred. Only events after the start of the call count.
    *
-   * @param vector - The last required ID of each origin, for example `{ n1: 3 }`.
-   * @param nodes - The nodes that must receive the rumors. Default: all nodes.
-   * @returns False if `timeout` (default: 60,000 ms) expired first.
+   * @param filter - Selects the events, as in {@link Network.events}.
+   * @param options - `count` is the number of events to wait for. Default: 1.
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms).
    */
-  async runUntilDelivered(
-    vector: VersionVector,
-    nodes: NodeSelector = '*',
-    { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
-  ): Promise<boolean> {
-    const value = { nodes: selectNodes(nodes), versionVector: fromVersionVector(vector) };
-    const request = {
-      network: this.name,
-      condition: { $case: 'delivered', value },
-      timeout: toDuration(timeout),
-    } as const;
-    return (await this.rpc.runUntil(request, options)).conditionMet;
+  async runUntil(
+    filter: DeepPartial<NetworkEventFilter>,
+    { count = 1, timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions & { readonly count?: number } = {},
+  ): Promise<void> {
+    if (typeof filter !== 'object')
+      throw invalidRequestError('runUntil requires an event filter; to wait for a function, use EventLoop.runUntil');
+    if (count < 1) throw invalidRequestError(`invalid count ${count}: must be at least 1`);
+    const condition = { $case: 'event', value: { filter, count } } as const;
+    const request = { network: this.name, condition, timeout: toDuration(timeout) };
+    if ((await this.rpc.runUntil(request, options)).conditionMet) return;
+    const events = count === 1 ? 'no matching event' : `fewer than ${count} matching events`;
+    throw new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', `${events} occurred within ${timeout} ms`);
   }
 
   /**
    * Explains why the network has not converged, both as text (`description`) and as structured data (`missing`).
    * The result also lists the private messages and downloads that have not arrived (`deliveries`).
    *
-   * @param rumor - If set, explains only why this rumor has not reached this node.
+   * @param query - Restricts the explanation to a rumor, to private messages or to downloads.
    */
-  explain(
-    rumor?: { readonly origin: string; readonly id: number; readonly node: string },
-    options: CallOptions = {},
-  ): Promise<ExplainResponse> {
-    return this.rpc.explain({ network: this.name, rumor }, options);
-  }
-
-  /**
-   * Explains what happened to recent private messages. Each entry of `deliveries` has a message's path and outcome.
-   *
-   * @param privateMessage - Selects the messages by sender, destination and payload. Default: all private messages.
-   */
-  explainPrivate(
-    privateMessage: { readonly origin?: string; readonly destination?: string; readonly text?: string } = {},
-    options: CallOptions = {},
-  ): Promise<ExplainResponse> {
-    return this.rpc.explain({ network: this.name, privateMessage }, options);
-  }
-
-  /**
-   * Explains why a node's downloads have stalled or failed. `deliveries` has one entry per download and source.
-   *
-   * @param download - The downloading node and, to select a single download, the file's metahash.
-   */
-  explainDownload(
-    download: { readonly node: string; readonly metahash?: string },
-    options: CallOptions = {},
-  ): Promise<ExplainResponse> {
-    return this.rpc.explain({ network: this.name, download }, options);
+  async explain(query: ExplainQuery = {}, options: CallOptions = {}): Promise<ExplainResponse> {
+    rejectUnknownOptions(query, ['rumor', 'privateMessage', 'download']);
+    if (query.rumor !== undefined && !query.rumor.node)
+      throw invalidRequestError('explaining a rumor requires the node that is missing it; set rumor.node');
+    return this.rpc.explain({ network: this.name, ...query }, options);
   }
 
   /**
@@ -514,11 +446,6 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     return new RunResult(result as RunResultMessage);
   }
 
-  private requireNames(): ReadonlySet<string> {
-    if (this.names !== undefined) return this.names;
-    throw invalidStateError(`the network's nodes are not known yet; call "await network.refresh()" first`);
-  }
-
   private entryOf(name: string): NodeEntry {
     const entry = this.entries.get(name) ?? { name };
     this.entries.set(name, entry);
@@ -527,7 +454,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 
   private cacheNodes(nodes: readonly NetworkNode[]): void {
     for (const { name, gossipAddress } of nodes) {
-      this.names?.add(name);
+      this.names.add(name);
       if (gossipAddress !== '') this.entryOf(name).gossipAddress = gossipAddress;
     }
   }
@@ -535,22 +462,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   /** Returns the request and the options for an RPC that acts on a selection of nodes. */
   private toNodesCall<Options extends CallOptions>(args: NodeArguments<Options>) {
     const [selectors, options] = splitArguments(args);
-    return [{ network: this.name, nodes: selectNodes(...selectors) }, options] as const;
+    return [{ network: this.name, nodes: requireNodes(...selectors) }, options] as const;
   }
-}
-
-/** Separates node selectors from a trailing options object. */
-function splitArguments<Options extends CallOptions>(args: NodeArguments<Options>): [NodeSelector[], Options] {
-  const last = args.at(-1);
-  const hasOptions = typeof last === 'object' && !Array.isArray(last) && !('name' in last);
-  return [(hasOptions ? args.slice(0, -1) : args) as NodeSelector[], (hasOptions ? last : {}) as Options];
-}
-
-/** Returns the multiset difference `texts - others`, sorted. */
-function subtract(texts: readonly string[], others: readonly string[]): readonly string[] {
-  const left = texts.toSorted();
-  for (const other of others) if (left.includes(other)) left.splice(left.indexOf(other), 1);
-  return left;
 }
 
 /** Shows the server's notes, which report input that has no effect. */

@@ -18,20 +18,20 @@ import type {
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection, ConnectOptions, NodeTarget, ServerConnection } from './connect.js';
 import { toDuration } from './durations.js';
-import { invalidStateError } from './errors.js';
+import { invalidRequestError, invalidStateError } from './errors.js';
 import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
 import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
 import { type MemberUpdate, type MemberWatchOptions, watchMemberUpdates } from './member-watch.js';
-import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
+import { type CallOptions, type RestartOptions, rejectUnknownOptions, type WaitOptions } from './options.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
 import { type StartingWatch, toStartingWatch, type WatchOptions, watchMessages } from './watch.js';
 
 /** Options for {@link Node.send}. */
 export interface SendOptions extends CallOptions {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
-  readonly to?: string | undefined;
+  readonly destination?: string | undefined;
   /**
    * Topic by which readers can select the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster.
    * Default: no topic.
@@ -49,7 +49,7 @@ export interface SendOptions extends CallOptions {
 }
 
 /** Options for {@link Node.sendBatch}. The options apply to the batch as a whole. */
-export type SendBatchOptions = Omit<SendOptions, 'to'>;
+export type SendBatchOptions = Omit<SendOptions, 'destination'>;
 
 /** A node, or its gossip address as `host:port`. */
 export type NodeOrAddress = string | { readonly gossipAddress: string };
@@ -59,6 +59,7 @@ interface NodeConnection extends Omit<Connection, 'close'> {
   close(): void | Promise<void>;
 }
 
+const SEND_BATCH_OPTIONS = ['topic', 'requestId', 'minReplicas', 'timeout', 'signal'];
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_PAGE_SIZE = 1_000;
 /** The largest page of ListMembers. A single page is a consistent view of the cluster. */
@@ -187,7 +188,7 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Publishes a rumor to all nodes, or sends a private message if `to` is set.
+   * Publishes a rumor to all nodes, or sends a private message if `destination` is set.
    *
    * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in `data`. A
    *   private message can have neither bytes nor a topic.
@@ -198,13 +199,12 @@ export class Node implements AsyncDisposable {
    *   or `INVALID_STATE` outside a cluster. `BACKLOG_FULL` (code RESOURCE_EXHAUSTED) if the node's peers or its disk
    *   did not catch up within the timeout; nothing was published, so retry after `metadata.retryAfterSeconds`.
    */
-  send(
-    payload: string | Uint8Array,
-    { to = '', topic = '', requestId = '', minReplicas = 0, timeout, ...options }: SendOptions = {},
-  ): Promise<SendMessageResponse> {
+  async send(payload: string | Uint8Array, sendOptions: SendOptions = {}): Promise<SendMessageResponse> {
+    rejectUnknownOptions(sendOptions, ['destination', ...SEND_BATCH_OPTIONS]);
+    const { destination = '', topic = '', requestId = '', minReplicas = 0, timeout, ...options } = sendOptions;
     const content = payload instanceof Uint8Array ? { data: payload } : { text: payload };
     return this.rpc.sendMessage(
-      { ...content, topic, destination: to, requestId, ...toWaitFields(minReplicas, timeout) },
+      { ...content, topic, destination, requestId, ...toWaitFields(minReplicas, timeout) },
       options,
     );
   }
@@ -225,8 +225,10 @@ export class Node implements AsyncDisposable {
    */
   sendBatch(
     payloads: readonly string[] | readonly Uint8Array[],
-    { topic = '', requestId = '', minReplicas = 0, timeout, ...options }: SendBatchOptions = {},
+    sendOptions: SendBatchOptions = {},
   ): Promise<BatchSendMessagesResponse> {
+    rejectUnknownOptions(sendOptions, SEND_BATCH_OPTIONS);
+    const { topic = '', requestId = '', minReplicas = 0, timeout, ...options } = sendOptions;
     // A string is also iterable, and each of its characters would become a message.
     if (!Array.isArray(payloads))
       throw new TypeError('payloads must be an array of strings or of Uint8Arrays; use send for a single message');
@@ -445,6 +447,8 @@ export class Node implements AsyncDisposable {
     vector: VersionVector,
     { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
   ): Promise<VersionVector> {
+    if (Object.keys(vector).length === 0)
+      throw invalidRequestError('the version vector is empty; name the rumors to wait for, for example { alice: 3 }');
     const request = { versionVector: fromVersionVector(vector), timeout: toDuration(timeout) };
     return toVersionVector((await this.rpc.awaitRumors(request, options)).versionVector);
   }
@@ -476,24 +480,6 @@ export class Node implements AsyncDisposable {
    */
   search(keywords: readonly string[], { budget = 0, ...options }: CallOptions & { budget?: number } = {}): Search {
     return new Search(this.rpc.searchFiles({ keywords: [...keywords], budget: BigInt(budget) }, options));
-  }
-
-  /**
-   * Attaches to an existing search and replays its matches from the first one.
-   *
-   * @throws {PeersterError} `UNKNOWN_SEARCH`.
-   */
-  followSearch(searchId: number, options: CallOptions = {}): Search {
-    return new Search(this.rpc.searchFiles({ searchId }, options));
-  }
-
-  /**
-   * Cancels a search if it is still running.
-   *
-   * @throws {PeersterError} `UNKNOWN_SEARCH`.
-   */
-  async cancelSearch(searchId: number, options: CallOptions = {}): Promise<void> {
-    await this.rpc.cancelSearch({ searchId }, options);
   }
 
   /**
@@ -581,7 +567,8 @@ export class Node implements AsyncDisposable {
   /**
    * Stops the node abruptly. A node of a network crashes, and a process from `startNode` receives SIGKILL.
    *
-   * @throws {PeersterError} `UNSUPPORTED` for a standalone node that this client did not start.
+   * @throws {PeersterError} `INVALID_STATE` if the node is already down, or `UNSUPPORTED` for a standalone node that
+   *   this client did not start.
    */
   async kill(options: CallOptions = {}): Promise<void> {
     await this.lifecycle.kill(options);
@@ -599,24 +586,6 @@ export class Node implements AsyncDisposable {
    */
   async restart(options: RestartOptions = {}): Promise<void> {
     this.identity.gossipAddress = (await this.lifecycle.restart(options)) || this.identity.gossipAddress;
-  }
-
-  /**
-   * Suspends a node of a network until {@link Node.resume} is called.
-   *
-   * @throws {PeersterError} `INVALID_STATE` if the node is down, or `UNSUPPORTED` for a standalone node.
-   */
-  async pause(options: CallOptions = {}): Promise<void> {
-    await this.lifecycle.pause(options);
-  }
-
-  /**
-   * Resumes a paused node of a network.
-   *
-   * @throws {PeersterError} `INVALID_STATE` if the node is down, or `UNSUPPORTED` for a standalone node.
-   */
-  async resume(options: CallOptions = {}): Promise<void> {
-    await this.lifecycle.resume(options);
   }
 
   private requireIdentity(field: keyof NodeIdentity): string {

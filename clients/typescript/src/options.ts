@@ -1,5 +1,7 @@
 // Options that `Node` and `Network` have in common.
 
+import { invalidRequestError } from './errors.js';
+
 /** Options that every call accepts. */
 export interface CallOptions {
   /**
@@ -22,4 +24,11 @@ export interface RestartOptions extends CallOptions {
    * support this option. Persistent storage survives in either case. Default: false.
    */
   readonly keepMemory?: boolean;
+}
+
+/** Throws `INVALID_REQUEST` for an option that would be ignored. JavaScript and Vitest do not check types. */
+export function rejectUnknownOptions(options: object, known: readonly string[]): void {
+  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  if (unknown !== undefined)
+    throw invalidRequestError(`unknown option "${unknown}": must be one of ${known.join(', ')}`);
 }

@@ -83,17 +83,20 @@ func main() {
 	ctx := metadata.AppendToOutgoingContext(${['context.Background()', ...metadata.flat().map((text) => `"${text}"`)].join(', ')})
 	fmt.Println(pb.New${parent.name}Client(connection).${name}(ctx, request))
 }`,
-  TypeScript: ({
-    method: { localName, input, parent },
-    json,
-    address,
-    names,
-  }) => `import * as peerster from 'peerster/client';
+  TypeScript: ({ method: { localName, input, parent }, json, address, names }) =>
+    parent.name === 'NetworkService'
+      ? `import { network } from 'peerster/client';
+import { createChannel, createClient } from 'nice-grpc';
 
-const server = peerster.${parent.name.replace('Service', '')}.connect('${address}'${names.length > 0 ? `, ${JSON.stringify(Object.fromEntries(names))}` : ''});
-const request = peerster.${parent.name === 'NetworkService' ? 'network.' : ''}${input.name}.fromJSON(${json});
-console.log(await server.rpc.${localName}(request));
-await server.close();`,
+const rpc = createClient(network.NetworkServiceDefinition, createChannel('${address}'));
+const request = network.${input.name}.fromJSON(${json});
+console.log(await rpc.${localName}(request));`
+      : `import * as peerster from 'peerster/client';
+
+const node = peerster.Node.connect('${address}'${names.length > 0 ? `, ${JSON.stringify(Object.fromEntries(names))}` : ''});
+const request = peerster.${input.name}.fromJSON(${json});
+console.log(await node.rpc.${localName}(request));
+await node.close();`,
 };
 
 /** Quotes a string for a POSIX shell. */

@@ -92,11 +92,11 @@ describe('EmbeddedNode', () => {
   test('a node delivers a private message once it has learned a route to the destination', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
-    await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ reason: 'NO_ROUTE' });
+    await expect(a.send('too early', { destination: 'B' })).rejects.toMatchObject({ reason: 'NO_ROUTE' });
     await b.send('this way');
     await a.awaitRumors({ B: 1 });
     expect(a.routes()).toEqual([{ destination: 'B', nextHop: b.gossipAddress }]);
-    const sent = await a.send('only for you', { to: 'B' });
+    const sent = await a.send('only for you', { destination: 'B' });
     expect(sent).toMatchObject({ kind: 'private', id: 0, origin: 'A', destination: 'B', receivedFrom: undefined });
     const watch = b.watch({ from: 2 });
     expect((await watch.next()).value).toMatchObject({

@@ -16,7 +16,7 @@ beforeAll(async () => void (server = await startNetwork({ nodes: 1, topology: 'l
 afterAll(() => server.close());
 
 async function open(options: NetworkOptions = { topology: 'line', nodes: 2 }) {
-  const network = await Network.create(server.address, { seed: 7, ...options });
+  const network = await Network.open(server.address, '', { seed: 7, ...options });
   const loop = new EventLoop(network);
   onTestFinished(async () => {
     await loop.close();

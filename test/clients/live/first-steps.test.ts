@@ -25,7 +25,7 @@ async function textsOf(node: Node): Promise<string[]> {
 describe('Network', () => {
   test('Network supports peers, messages, restarts and partitions on five emulated nodes', async () => {
     await using network = await startNetwork({ topology: 'ring', nodes: 5 });
-    expect([network.size, namesOf(network)]).toEqual([5, ['n1', 'n2', 'n3', 'n4', 'n5']]);
+    expect(namesOf(network)).toEqual(['n1', 'n2', 'n3', 'n4', 'n5']);
     const [n1, n2, n3, n4, n5] = network.nodes as [Node, Node, Node, Node, Node];
     expect(network.node('n3')).toBe(n3);
 
@@ -42,10 +42,10 @@ describe('Network', () => {
     await network.awaitConverged();
 
     await n2.kill();
-    await n5.pause();
-    expect(namesOf(await network.runningNodes())).toEqual(['n1', 'n3', 'n4']);
+    await network.pause(n5);
+    expect((await network.nodeStatuses())[4]?.state).toBe(NodeState.NODE_STATE_PAUSED);
     expect((await network.nodeStatuses())[1]?.state).toBe(NodeState.NODE_STATE_DOWN);
-    await n5.resume();
+    await network.resume(n5);
     await n2.restart();
     expect(await n2.versionVector()).toEqual({});
     await n2.awaitMessage(sent);
@@ -94,35 +94,37 @@ describe('Network', () => {
     expect(namesOf(network)).toEqual(['n1', 'n3', 'extra']);
     // These groups cover all nodes, so the implicit group of remaining nodes is empty.
     await network.partition('n1', 'n3', added);
-    expect(await network.runUntilDelivered({ extra: 1 }, 'n3', { timeout: 30_000 })).toBe(false);
+    expect((await rejectionOf(network.node('n3').awaitRumors({ extra: 1 }))).reason).toBe('TIMED_OUT');
   });
 
-  test('Network.refresh loads the nodes of an existing network', async () => {
+  test('Network.open without creation options attaches to an existing network', async () => {
     await using started = await startNetwork({ topology: 'line', nodes: 2 });
     const { address } = started;
-    await using network = Network.connect(address);
-    expect(() => network.nodes).toThrow('call "await network.refresh()" first');
-    await network.refresh();
+    await using network = await Network.open(address);
+    expect([network.name, network.seed, namesOf(network)]).toEqual([started.name, started.seed, ['n1', 'n2']]);
+    expect((await rejectionOf(Network.open(address, 'missing'))).reason).toBe('UNKNOWN_NETWORK');
     await using n2 = Node.connect(address, { node: 'n2' });
     await n2.kill();
-    expect([namesOf(network), namesOf(await network.runningNodes())]).toEqual([['n1', 'n2'], ['n1']]);
+    expect((await network.nodeStatuses())[1]?.state).toBe(NodeState.NODE_STATE_DOWN);
   });
 
   test.for([
-    [{ topology: 'ring' }, 'requires a number of nodes'],
-    [{ nodes: 2, shape: { $case: 'graphml', value: '' } }, 'the shape option cannot be combined'],
+    [{ topology: [['a', 'b']], nodes: 2 }, 'omit the nodes option'],
+    [{ file: 'network.yaml', nodes: 2, delay: 0 }, 'cannot be combined with nodes, delay'],
+    [{ files: ['a.txt'] }, 'requires the file option'],
+    [{ nodes: 2, latency: 5 }, 'unknown option "latency"'],
     [{ nodes: 2, engine: 'docker' as 'local' }, 'invalid engine "docker"'],
   ] as const)('creating a network fails with the invalid options %j', async ([options, message]) => {
     await expect(library.createEmbeddedNetwork(options)).rejects.toThrow(message);
   });
 
   test('networks, nodes, watches and messages have readable string representations', async () => {
-    await using network = await library.createEmbeddedNetwork({ name: 'demo', topology: 'line', nodes: 2 });
+    await using network = await library.createEmbeddedNetwork({ topology: 'line', nodes: 2 });
     const node = network.node('n1');
     await node.send('hello');
     const watch = node.watch({ from: 'beginning' });
     expect([network, node, watch, (await watch.next()).value].map((value) => inspect(value))).toEqual([
-      'Network { name: "demo", size: 2 }',
+      'Network { name: "net1", size: 2 }',
       'Node { name: "n1", gossipAddress: "virtual:0" }',
       'Watch { node: "n1" }',
       'NodeMessage { kind: "MESSAGE_KIND_RUMOR", origin: "n1", id: 1, text: "hello", offset: 1 }',
@@ -137,12 +139,12 @@ describe('Node', () => {
     const { name, gossipAddress, address } = node;
     await node.send('hello');
     await node.kill();
+    expect((await rejectionOf(node.kill())).reason).toBe('INVALID_STATE');
     expect((await rejectionOf(node.info())).isTransient).toBe(true);
     await node.restart();
     expect(await node.info()).toMatchObject({ name, gossipAddress, uiAddress: address });
     expect(await textsOf(node)).toEqual(['hello']);
     expect((await rejectionOf(node.restart({ keepMemory: true }))).reason).toBe('UNSUPPORTED');
-    expect((await rejectionOf(node.pause())).reason).toBe('UNSUPPORTED');
   });
 
   test('a client can fetch the identity of a node that it did not start, but cannot kill that node', async () => {

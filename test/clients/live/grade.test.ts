@@ -1,7 +1,6 @@
-import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { faults, type Network, network as networks, PeersterError } from '../../../clients/typescript/src/index.js';
-import { grade, submission } from '../../../clients/typescript/src/testing/index.js';
+import { checkDelivery, grade, sendFromAll } from '../../../clients/typescript/src/testing/index.js';
 
 const { PROGRAM_INTERFACE_STDIO: STDIO } = networks.ProgramInterface;
 
@@ -10,9 +9,9 @@ const line = (nodes: number) => ({ topology: 'line', nodes }) as const;
 /** The same check as in examples/grader.py. */
 async function checkUnderFaults(network: Network): Promise<readonly string[]> {
   await network.addFaults([faults.loss(0.2), faults.withDuration(1_000, faults.partition(['n1', 'n2']))]);
-  const texts = await network.sendFromAll();
+  const texts = await sendFromAll(network);
   await network.awaitConverged();
-  return network.checkDelivery(texts);
+  return checkDelivery(network, texts);
 }
 
 test.concurrent('grade returns FAIL if the check function reports a failure or times out', async () => {
@@ -20,7 +19,7 @@ test.concurrent('grade returns FAIL if the check function reports a failure or t
   expect([rude.exitCode, String(rude)]).toEqual([1, 'FAIL\nn1 is rude']);
   const partitioned = await grade(line(2), async (network) => {
     await network.partition(['n1']);
-    await network.sendFromAll();
+    await sendFromAll(network);
     await network.awaitConverged({ timeout: 1_000 });
     return [];
   });
@@ -34,15 +33,14 @@ test.concurrent('grade rethrows an error from the grading code instead of blamin
 });
 
 test.concurrent('grade fails a program that does not start and reports its output', async () => {
-  const program = { node: "sh -c 'echo no thanks; exit 3' {gossip} {name} {peers}" };
-  const result = await grade({ ...line(2), program }, async () => []);
+  const external = { node: "sh -c 'echo no thanks; exit 3' {gossip} {name} {peers}" };
+  const result = await grade({ ...line(2), external }, async () => []);
   expect([result.exitCode, String(result)]).toEqual([1, expect.stringContaining('no thanks')]);
-  expect(submission('students/ann')).toEqual({ directory: resolve('students/ann') });
 });
 
 test.concurrent('grade runs a stdio node in virtual time', async () => {
-  const program = { node: 'node node.mjs', directory: resolve('test/fixtures/stdio-node'), programInterface: STDIO };
-  const result = await grade({ ...line(3), program }, async (network) => {
+  const external = { node: 'node node.mjs', directory: 'test/fixtures/stdio-node', programInterface: STDIO };
+  const result = await grade({ ...line(3), external }, async (network) => {
     expect((await network.info()).network?.engine).toBe(networks.NetworkEngine.NETWORK_ENGINE_EMULATED);
     return checkUnderFaults(network);
   });

@@ -90,8 +90,8 @@ test('the client reads its credentials from environment variables unless options
 });
 
 test('a client reaches a network and its nodes over TLS', async () => {
-  await using started = await startNetwork({ topology: 'line', nodes: 2 }, { tls: join(root, 'server') });
-  await using network = Network.connect(started.address, started.name, {
+  await using started = await startNetwork({ topology: 'line', nodes: 2, tls: join(root, 'server') });
+  await using network = await Network.open(started.address, started.name, {
     tls: copy(join(root, 'server'), 'of-server'),
   });
   await network.node('n1').send('hello');

@@ -176,8 +176,9 @@ test.each(['up', 'down'])(
 test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_LOCAL])(
   'watches in a cluster deliver new messages after nodes lose their state (engine %s)',
   async (engine) => {
-    const { address } = await startTestServer();
-    const network = await Network.create(address, networkRequest('complete', 3, { engine, cluster: 'board' }));
+    const { address, networks } = await startTestServer();
+    await networks.createNetwork(networkRequest('complete', 3, { engine, cluster: 'board' }));
+    const network = await Network.open(address);
     onTestFinished(() => network.close());
     const publish = async (text: string): Promise<void> => {
       await network.node('n1').send(text);

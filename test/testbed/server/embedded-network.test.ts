@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
-import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
-import { openNetwork } from '../../support/open-network.js';
+import { openNetwork, writeNetworkFile } from '../../support/open-network.js';
 
-const line = (nodes: number) => ({ shape: { $case: 'topology', value: { name: 'line', nodes } } }) as const;
-const file = (text: string) => ({ shape: { $case: 'networkFile', value: text } }) as const;
+const line = (nodes: number) => ({ topology: 'line', nodes }) as const;
+const file = (text: string) => ({ file: writeNetworkFile(text) }) as const;
 
 test('the seed in a request overrides the seed in the network file', async () => {
   const text = 'nodes: 3\ntopology: line\nseed: 5\n';
@@ -17,7 +16,7 @@ test('an embedded network rejects engines that require a server, even if a netwo
     reason: 'UNSUPPORTED',
     message,
   });
-  await expect(openNetwork({ ...line(2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES })).rejects.toMatchObject({
+  await expect(openNetwork({ ...line(2), engine: 'processes' })).rejects.toMatchObject({
     message,
   });
 });

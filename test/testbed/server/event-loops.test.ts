@@ -187,7 +187,7 @@ describe('PollEventLoop in virtual time', () => {
 
   test('returns the messages of a stdio node', async () => {
     const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
-    await networks.createNetwork(toCreateRequest({ topology: 'line', nodes: 2, program: STDIO_NODE }));
+    await networks.createNetwork(toCreateRequest({ topology: 'line', nodes: 2, external: STDIO_NODE }));
     await node('n1').sendMessage({ text: 'a' });
     const request = { nodes: ['n2'], deadline: toDuration(FAR_MS) };
     const { loopId } = await networks.pollEventLoop(request);

@@ -23,7 +23,8 @@ describe.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGI
     'a watch of %s fails if its network is deleted and created again with the same seed',
     async (name) => {
       const { address, networks, node } = await startTestServer();
-      const network = await Network.create(address, request);
+      await networks.createNetwork(request);
+      const network = await Network.open(address);
       onTestFinished(() => network.close());
       const watch = await network.node(name).watch({ from: 'beginning', filter: { origin: 'n1' } });
       for (const text of ['same', 'old']) await node('n1').sendMessage({ text });

@@ -1,26 +1,15 @@
-import { resolve } from 'node:path';
-import {
-  type DeepPartial,
-  type ExternalProgram,
-  Outcome,
-  RunResult as RunResultMessage,
-} from '../../../../src/gen/peerster/v1alpha/network.js';
+import { MessageKind } from '../../../../src/gen/peerster/v1/node.js';
+import { NodeState, Outcome, RunResult as RunResultMessage } from '../../../../src/gen/peerster/v1alpha/network.js';
 import { PeersterError } from '../errors.js';
 import type { Network } from '../network.js';
 import type { NetworkOptions } from '../network-options.js';
+import type { Node } from '../node.js';
+import type { CallOptions } from '../options.js';
 import { RunResult } from '../run-result.js';
 import { startNetwork } from './start.js';
 
 /** A function that exercises a network and returns the failures that it found, one line each. */
 export type GradeFunction = (network: Network) => Promise<readonly string[]>;
-
-/**
- * Returns the `program` option for the submission in a directory. The server detects the build and start commands from
- * the directory's files.
- */
-export function submission(directory: string): DeepPartial<ExternalProgram> {
-  return { directory: resolve(directory) };
-}
 
 /**
  * Starts a network, runs `check` on it, and grades the nodes by the returned failures and their protocol violations.
@@ -31,10 +20,10 @@ export function submission(directory: string): DeepPartial<ExternalProgram> {
  *
  * @example
  * ```ts
- * const result = await grade({ topology: 'ring', nodes: 10, program: submission('students/ann') }, async (network) => {
- *   const texts = await network.sendFromAll();
+ * const result = await grade({ topology: 'ring', nodes: 10, external: 'students/ann' }, async (network) => {
+ *   const texts = await sendFromAll(network);
  *   await network.awaitConverged();
- *   return network.checkDelivery(texts);
+ *   return checkDelivery(network, texts);
  * });
  * process.exitCode = result.exitCode;
  * ```
@@ -57,4 +46,49 @@ async function runCheck(network: Network, check: GradeFunction): Promise<readonl
     if (!(error instanceof PeersterError && error.isNodeFailure)) throw error;
     return [error.message];
   }
+}
+
+/**
+ * Publishes the rumor `from NAME` at every running node.
+ *
+ * @returns The published texts, for {@link checkDelivery}.
+ */
+export async function sendFromAll(network: Network, options: CallOptions = {}): Promise<readonly string[]> {
+  const nodes = await runningNodes(network, options);
+  for (const node of nodes) await node.send(`from ${node.name}`, options);
+  return nodes.map(({ name }) => `from ${name}`);
+}
+
+/**
+ * Checks that the rumors of every running node are exactly `texts`, in any order.
+ *
+ * @returns One line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
+ */
+export async function checkDelivery(
+  network: Network,
+  texts: readonly string[],
+  options: CallOptions = {},
+): Promise<readonly string[]> {
+  const failures: string[] = [];
+  for (const node of await runningNodes(network, options)) {
+    const actual: string[] = [];
+    for await (const { text, gap } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options))
+      if (gap === undefined) actual.push(text);
+    const [missing, unexpected] = [subtract(texts, actual), subtract(actual, texts)];
+    if (missing.length > 0) failures.push(`${node.name} is missing: ${missing.join(', ')}`);
+    if (unexpected.length > 0) failures.push(`${node.name} has unexpected messages: ${unexpected.join(', ')}`);
+  }
+  return failures;
+}
+
+async function runningNodes(network: Network, options: CallOptions): Promise<readonly Node[]> {
+  const statuses = await network.nodeStatuses(options);
+  return statuses.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ name }) => network.node(name));
+}
+
+/** Returns the multiset difference `texts - others`, sorted. */
+function subtract(texts: readonly string[], others: readonly string[]): readonly string[] {
+  const left = texts.toSorted();
+  for (const other of others) if (left.includes(other)) left.splice(left.indexOf(other), 1);
+  return left;
 }

@@ -6,6 +6,6 @@
  */
 
 export { describeFailure } from './describe-failure.js';
-export { type GradeFunction, grade, submission } from './grade.js';
+export { checkDelivery, type GradeFunction, grade, sendFromAll } from './grade.js';
 export { Program } from './program.js';
 export { type Started, type StartNetworkOptions, type StartNodeOptions, startNetwork, startNode } from './start.js';

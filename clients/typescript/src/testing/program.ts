@@ -11,7 +11,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Status } from 'nice-grpc-common';
-import { CLIENT_CLOSED, PeersterError } from '../errors.js';
+import { CLIENT_CLOSED, PeersterError, requireRealNextTick } from '../errors.js';
 
 const MAX_OUTPUT_LINES = 200;
 const READY_TIMEOUT_MS = 20_000;
@@ -28,7 +28,7 @@ process.once('exit', () => directories.forEach(removeDirectory));
 export type ReadyLine = Readonly<Partial<Record<string, string>>>;
 
 interface ProgramOptions {
-  /** The program's temporary directory, which `stop` removes. Default: a new directory. */
+  /** The program's directory. Default: a new temporary directory, which `stop` removes. */
   readonly directory?: string;
   /** Working directory. Default: `directory`. */
   readonly cwd?: string;
@@ -53,10 +53,12 @@ interface Run {
  * ```
  */
 export class Program implements AsyncDisposable {
-  /** The temporary directory, which contains `_Downloads` and `_SharedFiles`. It exists until `stop` is called. */
+  /** The directory that contains `_Downloads` and `_SharedFiles`. If it is temporary, `stop` removes it. */
   readonly directory: string;
   /** The last 200 lines of standard output and standard error. */
   readonly output: string[] = [];
+  /** @internal Total number of output lines, including the lines that `output` no longer contains. */
+  lineCount = 0;
   private readonly cwd: string;
   private readonly env: NodeJS.ProcessEnv;
   private run: Run;
@@ -75,6 +77,12 @@ export class Program implements AsyncDisposable {
     this.cwd = cwd;
     this.env = { ...defaultEnv, ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
     this.run = this.spawn(argv);
+  }
+
+  /** The process ID, or undefined if the process has exited. */
+  get pid(): number | undefined {
+    const { pid, exitCode, signalCode } = this.run.child;
+    return exitCode === null && signalCode === null ? pid : undefined;
   }
 
   /**
@@ -96,7 +104,7 @@ export class Program implements AsyncDisposable {
 
   /**
    * Closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its messages.
-   * Sends SIGKILL after 5 seconds. Waits for the process to exit and removes its directory.
+   * Sends SIGKILL after 5 seconds. Waits for the process to exit and removes its temporary directory.
    */
   async stop(): Promise<void> {
     this.isStopped = true;
@@ -111,6 +119,7 @@ export class Program implements AsyncDisposable {
   async kill(): Promise<void> {
     this.setReferenced(true);
     this.run.child.kill('SIGKILL');
+    requireRealNextTick();
     await this.run.exited;
   }
 
@@ -133,6 +142,7 @@ export class Program implements AsyncDisposable {
   }
 
   private spawn(argv: readonly string[]): Run {
+    requireRealNextTick();
     const program = findProgram();
     // PEERSTER_PROGRAM can also name an executable, such as the command that pip installs.
     const isScript = /\.[cm]?js$/.test(realpathSync(program));
@@ -165,13 +175,14 @@ export class Program implements AsyncDisposable {
   }
 
   private recordLine(line: string): void {
+    this.lineCount++;
     this.output.push(line);
     if (this.output.length > MAX_OUTPUT_LINES) this.output.shift();
   }
 }
 
 /** Returns the path in `$PEERSTER_PROGRAM`, or the path of this package's program. Throws if the file is missing. */
-function findProgram(): string {
+export function findProgram(): string {
   const override = process.env['PEERSTER_PROGRAM'];
   const paths = override
     ? [resolve(override)]
@@ -194,7 +205,7 @@ export function makeDirectory(): string {
 }
 
 function removeDirectory(directory: string): void {
-  directories.delete(directory);
+  if (!directories.delete(directory)) return;
   try {
     rmSync(directory, { recursive: true, force: true });
   } catch {

@@ -5,11 +5,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeServiceClient } from '../../../../src/gen/peerster/v1/node.js';
 import type { ServerConnection } from '../connect.js';
 import type { Credentials } from '../credentials.js';
-import { asTransientError, unsupportedError } from '../errors.js';
+import { asTransientError, invalidStateError, unsupportedError } from '../errors.js';
 import { connectLazily } from '../lazy-connection.js';
-import { type NodeLifecycle, UNMANAGED_LIFECYCLE } from '../lifecycle.js';
+import type { NodeLifecycle } from '../lifecycle.js';
 import { Network } from '../network.js';
-import type { NetworkOptions, StrategyNameOrPath } from '../network-options.js';
+import { isCustomStrategy, type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
 import type { CallOptions } from '../options.js';
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
@@ -53,8 +53,14 @@ export interface StartNodeOptions {
   readonly flags?: readonly string[];
 }
 
-/** Options for the server that {@link startNetwork} starts. */
-export interface StartNetworkOptions {
+/** Options for {@link startNetwork}. */
+export interface StartNetworkOptions extends NetworkOptions {
+  /** The network's name. Default: a generated name. */
+  readonly name?: string;
+  /** File that lists running nodes for the attached engine (docs/guides/attached-nodes.md). */
+  readonly attach?: string;
+  /** Working directory of the server, which contains `_SharedFiles` and `_Downloads`. Default: a temporary directory. */
+  readonly directory?: string;
   /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
   readonly tls?: string;
 }
@@ -100,7 +106,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const argv = ['node', '--ready', ...valueFlags, ...tagFlags, ...flags];
   const program = new Program(argv, { directory, cwd: process.cwd(), defaultEnv: { PEERSTER_STRATEGY: 'tree' } });
   const ready = await readyOrStop(program);
-  const server = await connectToProgram(program, ready['uiAddress'] as string, ready);
+  const server = connectAndOwn(ready['uiAddress'] as string, await credentialsFor(ready), () => program.stop());
   const rpc = server.node({});
   const node = new Node(
     { address: server.address, node: rpc, close: () => server.close() },
@@ -124,8 +130,13 @@ function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string
 
 function processLifecycle(program: Program, argv: readonly string[], rpc: NodeServiceClient): NodeLifecycle {
   return {
-    ...UNMANAGED_LIFECYCLE,
-    kill: () => program.kill(),
+    kill: async () => {
+      if (program.pid === undefined)
+        throw invalidStateError(
+          'cannot kill a node whose process has already exited; call restart() to start it again',
+        );
+      await program.kill();
+    },
     restart: async ({ keepMemory = false, ...options }) => {
       if (keepMemory)
         throw unsupportedError(
@@ -154,9 +165,9 @@ async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): P
 
 /**
  * Starts a network server and creates one network on it. The network retains the output lines that `describeFailure`
- * shows. If `network.program` is set, the server builds and runs that program on this machine.
+ * shows. If `external` is set, the server builds and runs that program on this machine.
  *
- * @throws {PeersterError} `NOT_STARTED` if the server does not start, or the errors of `Network.create`.
+ * @throws {PeersterError} `NOT_STARTED` if the server does not start, or the errors of `Network.open`.
  * @example
  * ```ts
  * await using network = await startNetwork({ topology: 'ring', nodes: 5 });
@@ -164,16 +175,51 @@ async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): P
  * await network.awaitConverged();
  * ```
  */
-export async function startNetwork(
-  network: NetworkOptions,
-  { tls }: StartNetworkOptions = {},
-): Promise<Started<Network>> {
-  const tlsFlags = tls === undefined ? [] : ['--tls', resolve(tls)];
-  const programFlags = network.program === undefined ? [] : ['--allow-programs'];
-  const program = new Program(['network', 'serve', '--port', '0', '--ready', ...tlsFlags, ...programFlags]);
+export async function startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
+  const request = toStartRequest(options);
+  const { program, address, credentials } = await startServer(toServerFlags(options), options.directory);
+  return Object.assign(
+    await Network.create(
+      connectAndOwn(address, credentials, () => program.stop()),
+      request,
+    ),
+    { program },
+  );
+}
+
+/** Returns the request that creates the network. */
+export function toStartRequest({
+  name = '',
+  tls: _tls,
+  attach: _attach,
+  directory: _directory,
+  ...network
+}: StartNetworkOptions): ReturnType<typeof toCreateRequest> {
+  return { ...toCreateRequest({ maxOutputLines: MAX_LINES_SHOWN, ...network }), name };
+}
+
+/** Returns the flags that the network requires of its server. */
+export function toServerFlags({ tls, attach, external, strategy }: StartNetworkOptions): readonly string[] {
+  return [
+    ...(tls === undefined ? [] : ['--tls', resolve(tls)]),
+    ...(attach === undefined ? [] : ['--attach', resolve(attach)]),
+    ...(external === undefined ? [] : ['--allow-programs']),
+    ...(isCustomStrategy(strategy) ? ['--allow-strategies'] : []),
+  ];
+}
+
+/** A network server that is ready for calls. */
+export interface StartedServer {
+  readonly program: Program;
+  readonly address: string;
+  readonly credentials: Credentials;
+}
+
+/** Starts a network server on a free port. */
+export async function startServer(flags: readonly string[], directory = makeDirectory()): Promise<StartedServer> {
+  const program = new Program(['network', 'serve', '--port', '0', '--ready', ...flags], { directory });
   const ready = await readyOrStop(program);
-  const server = await connectToProgram(program, ready['address'] as string, ready);
-  return Object.assign(await Network.create(server, { maxOutputLines: MAX_LINES_SHOWN, ...network }), { program });
+  return { program, address: ready['address'] as string, credentials: await credentialsFor(ready) };
 }
 
 /**
@@ -189,14 +235,15 @@ async function readyOrStop(program: Program): Promise<ReadyLine> {
   }
 }
 
-/** Returns a connection whose `close` also stops the program. */
-async function connectToProgram(program: Program, address: string, ready: ReadyLine): Promise<ServerConnection> {
-  const connection = connectLazily(address, await credentialsFor(ready));
-  const close = async (): Promise<void> => {
-    await connection.close();
-    await program.stop();
-  };
-  return { ...connection, close };
+/** Returns a connection whose `close` also calls `release`, at most once. */
+export function connectAndOwn(
+  address: string,
+  credentials: Credentials,
+  release: () => Promise<void>,
+): ServerConnection {
+  const connection = connectLazily(address, credentials);
+  let closed: Promise<void> | undefined;
+  return { ...connection, close: () => (closed ??= Promise.resolve(connection.close()).then(release)) };
 }
 
 /**

@@ -6,25 +6,48 @@
 
 import { test as baseTest, type TestAPI, type TestContext } from 'vitest';
 import type { Network } from '../network.js';
-import type { Node } from '../node.js';
-import { describeFailure } from './describe-failure.js';
-import { type Started, startNetwork, startNode } from './start.js';
+import { type Started, type StartNetworkOptions, startNode } from './start.js';
+import { TestScope } from './test-scope.js';
+import { readTestSettings, warnOnce } from './test-settings.js';
+import { formatReplayCommand, multiplyRuns, repetitionOf, runOf } from './vitest-runs.js';
 
-const MAX_FALLBACK_LINES = 10;
+const { runs } = readTestSettings();
+
+/** Owns the networks that outlive a test. */
+const suiteScope = new TestScope(0);
+
+/**
+ * Starts a network for several tests, in `beforeAll` or in a file-scoped fixture. The network uses the same server, seed
+ * and engine as the `startNetwork` fixture, but you must close it yourself.
+ *
+ * @example
+ * ```ts
+ * beforeAll(async () => {
+ *   network = await startNetwork({ nodes: 20 });
+ *   return () => network.close();
+ * });
+ * ```
+ */
+export function startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
+  return suiteScope.startNetwork(options);
+}
 
 /** The fixtures that {@link test} provides. */
 export interface PeersterFixtures {
   /** Starts a standalone node that is stopped after the test. See `startNode` in `peerster/testing`. */
   readonly startNode: typeof startNode;
-  /** Starts a network that is stopped after the test. See `startNetwork` in `peerster/testing`. */
+  /** Starts a network that is deleted after the test. See `startNetwork` in `peerster/testing`. */
   readonly startNetwork: typeof startNetwork;
 }
 
 /**
  * Vitest's `test`, extended with the fixtures `startNode` and `startNetwork`.
  *
- * If a test fails, the fixtures append the output of `describeFailure` to its error before they stop the nodes. Do not
- * close the nodes yourself, for example with `await using`, or these diagnostics are lost.
+ * The networks of a test process share one server. The variables PEERSTER_TEST_ENGINE and PEERSTER_TEST_SEED set their
+ * engine and seed, and PEERSTER_TEST_RUNS runs each test that uses `startNetwork` with that many seeds.
+ *
+ * If a test fails, the fixtures append the output of `describeFailure` and a replay command to its error. A network that
+ * the test has closed, for example with `await using`, is freed immediately and has no diagnostics.
  *
  * @example
  * ```ts
@@ -34,31 +57,34 @@ export interface PeersterFixtures {
  * });
  * ```
  */
-export const test: TestAPI<PeersterFixtures> = baseTest.extend<PeersterFixtures>({
-  // Vitest parses the destructuring pattern to find each fixture's dependencies.
-  startNode: async ({ task }, use) => provideFixture(task, startNode, use),
-  startNetwork: async ({ task }, use) => provideFixture(task, startNetwork, use),
-});
+export const test: TestAPI<PeersterFixtures> = multiplyRuns(
+  baseTest.extend<PeersterFixtures & { peersterScope: TestScope }>({
+    // Vitest parses the destructuring pattern to find each fixture's dependencies.
+    peersterScope: [async ({ task }, use) => provideScope(task, use), { auto: true }],
+    startNode: async ({ peersterScope }, use) => use((options) => peersterScope.track(() => startNode(options))),
+    startNetwork: async ({ peersterScope, task }, use) => {
+      if (runs > 1 && runOf(task) === undefined)
+        warnOnce('PEERSTER_TEST_RUNS does not repeat tests that start networks in hooks; use test.extend instead');
+      await use((options) => peersterScope.startNetwork(options));
+    },
+  }) as unknown as TestAPI<PeersterFixtures>,
+  runs,
+);
 
-/**
- * Provides `start` to a test. After the test, reports diagnostics if it failed and closes everything that it started.
- */
-async function provideFixture<Arguments extends unknown[], Client extends Started<Node | Network>>(
-  task: TestContext['task'],
-  start: (...args: Arguments) => Promise<Client>,
-  use: (start: (...args: Arguments) => Promise<Client>) => Promise<void>,
-): Promise<void> {
-  const clients: Client[] = [];
-  await use(async (...args) => {
-    const client = await start(...args);
-    clients.push(client);
-    return client;
-  });
-  const error = task.result?.state === 'fail' ? task.result.errors?.at(-1) : undefined;
-  if (error !== undefined)
-    for (const client of clients)
-      appendToError(error, await describeFailure(client).catch((cause: Error) => describeUnreachable(client, cause)));
-  await Promise.all(clients.map((client) => client.close()));
+/** Provides a scope to a test. After the test, reports diagnostics if it failed and closes everything that it started. */
+async function provideScope(task: TestContext['task'], use: (scope: TestScope) => Promise<void>): Promise<void> {
+  const scope = new TestScope(repetitionOf(task));
+  // A task keeps the errors of its earlier repetitions.
+  const earlierErrorCount = task.result?.errors?.length ?? 0;
+  suiteScope.skipOutput();
+  await use(scope);
+  const error = task.result?.errors?.slice(earlierErrorCount).at(-1);
+  if (error !== undefined) {
+    for (const text of [...(await suiteScope.describe()), ...(await scope.describe())]) appendToError(error, text);
+    const variables = scope.replayVariables ?? suiteScope.replayVariables;
+    appendToError(error, `to replay this run: ${formatReplayCommand(task, variables)}`);
+  }
+  await scope.close();
 }
 
 /**
@@ -68,9 +94,4 @@ function appendToError(error: Pick<Error, 'message' | 'stack'>, text: string): v
   const { message } = error;
   error.message = `${message}\n\n${text}`;
   if (error.stack !== undefined) error.stack = error.stack.replace(message, () => error.message);
-}
-
-/** Returns the last output of a process that has exited or does not respond. */
-function describeUnreachable({ program }: Started<Node | Network>, { message }: Error): string {
-  return [`cannot collect diagnostics: ${message}`, ...program.output.slice(-MAX_FALLBACK_LINES)].join('\n  ');
 }

@@ -1,0 +1,110 @@
+// The network server that the tests of one process share.
+//
+// Each network has its own name, directory and channel, so a call from an earlier test cannot reach a later network. A
+// server is retired if it has exited, does not respond, has failed to delete a network, or was started with a different
+// environment. A retired server gets no new networks and stops when its last network is closed.
+
+import { tmpdir } from 'node:os';
+import type { ServerConnection } from '../connect.js';
+import { PeersterError, requireRealNextTick } from '../errors.js';
+import { connectLazily } from '../lazy-connection.js';
+import { Network } from '../network.js';
+import { findProgram } from './program.js';
+import {
+  connectAndOwn,
+  type Started,
+  type StartedServer,
+  type StartNetworkOptions,
+  startNetwork,
+  startServer,
+  toServerFlags,
+  toStartRequest,
+} from './start.js';
+
+/** Maximum wait for a probe or a deletion. */
+const CONTROL_TIMEOUT_MS = 5_000;
+/** Matches the environment variables that affect a server. */
+const SERVER_VARIABLE = /^(PEERSTER_(?!TEST_)|NODE_|TMPDIR$)/;
+
+/** The latest request for a server. Requests wait for each other, so that concurrent tests start only one server. */
+let latest: Promise<SharedServer | undefined> = Promise.resolve(undefined);
+let networkCount = 0;
+
+/** Starts a network on the shared server, or on a dedicated server if the options affect the server's process. */
+export async function startSharedNetwork(options: StartNetworkOptions): Promise<Started<Network>> {
+  requireRealNextTick();
+  if (toServerFlags(options).length > 0 || options.name || options.directory) return startNetwork(options);
+  const name = `test-${++networkCount}`;
+  const request = { ...toStartRequest(options), name, privateDirectory: true };
+  const environment = describeEnvironment();
+  const reserved = latest.then((previous) => reserveServer(previous, environment, name));
+  latest = reserved.catch(() => undefined);
+  const server = await reserved;
+  const { program, address, credentials } = server.started;
+  const connection = connectAndOwn(address, credentials, () => server.release(name));
+  return Object.assign(await Network.create(connection, request), { program });
+}
+
+/** Returns a working server that keeps running until `network` is released. */
+async function reserveServer(
+  previous: SharedServer | undefined,
+  environment: string,
+  network: string,
+): Promise<SharedServer> {
+  let server = previous;
+  if (server === undefined || !(await server.isReusable(environment))) {
+    await server?.retire();
+    // The server writes nothing to its working directory, because every network has a private directory.
+    server = new SharedServer(await startServer([], tmpdir()), environment);
+  }
+  server.networks.add(network);
+  return server;
+}
+
+function describeEnvironment(): string {
+  const names = Object.keys(process.env).filter((name) => SERVER_VARIABLE.test(name));
+  return JSON.stringify([findProgram(), ...names.sort().map((name) => [name, process.env[name]])]);
+}
+
+class SharedServer {
+  /** Names of the networks that have not been released. */
+  readonly networks = new Set<string>();
+  private readonly control: ServerConnection;
+  private isRetired = false;
+  private isBroken = false;
+
+  constructor(
+    readonly started: StartedServer,
+    private readonly environment: string,
+  ) {
+    this.control = connectLazily(started.address, started.credentials);
+  }
+
+  async isReusable(environment: string): Promise<boolean> {
+    if (this.isRetired || environment !== this.environment || this.started.program.pid === undefined) return false;
+    try {
+      await this.control.networks.listNetworks({ pageSize: 1 }, { signal: AbortSignal.timeout(CONTROL_TIMEOUT_MS) });
+    } catch {
+      this.isBroken = true;
+    }
+    return !this.isBroken;
+  }
+
+  /** Deletes a network if it exists. If the deletion fails, the network is freed when the server stops. */
+  async release(network: string): Promise<void> {
+    try {
+      await this.control.networks.deleteNetwork({ network }, { signal: AbortSignal.timeout(CONTROL_TIMEOUT_MS) });
+    } catch (error) {
+      if (!(error instanceof PeersterError && error.reason === 'UNKNOWN_NETWORK')) this.isBroken = true;
+    }
+    this.networks.delete(network);
+    if (this.isBroken || this.isRetired) await this.retire();
+  }
+
+  async retire(): Promise<void> {
+    this.isRetired = true;
+    if (this.networks.size > 0) return;
+    await this.control.close();
+    await (this.isBroken ? this.started.program.kill() : this.started.program.stop());
+  }
+}

@@ -1,0 +1,84 @@
+// Repeats Vitest tests for PEERSTER_TEST_RUNS, and formats the command that replays one run.
+//
+// Each run is a separate test whose name ends in ` [run N]`. Vitest has no hook for multiplying tests, so a proxy of
+// `test` registers the runs. Like Vitest, the proxy finds the fixtures that a function uses in its source text.
+
+import { relative } from 'node:path';
+import type { TestContext } from 'vitest';
+
+type Task = TestContext['task'];
+type Callable = (...args: unknown[]) => unknown;
+
+const RUN_SUFFIX = / \[run (\d+)\]$/;
+/** Properties of `test` that register tests. */
+const MODIFIERS = new Set<unknown>(['concurrent', 'sequential', 'only', 'fails']);
+/** Methods of `test` whose result registers tests. */
+const FACTORIES = new Set<unknown>(['for', 'skipIf', 'runIf', 'extend']);
+
+/** Returns a variant of `test` that registers a test `runs` times if the test uses one of `fixtures`. */
+export function multiplyRuns<Api>(test: Api, runs: number, fixtures: readonly string[] = ['startNetwork']): Api {
+  if (runs === 1) return test;
+  return new Proxy(test as Callable, {
+    apply(register, _this, [name, ...rest]: unknown[]) {
+      if (!usesAny(rest, fixtures)) return void register(name, ...rest);
+      const title = typeof name === 'function' ? name.name : String(name);
+      for (let run = 1; run <= runs; run++) register(`${title} [run ${run}]`, ...rest);
+    },
+    get(target, key) {
+      const member = Reflect.get(target, key) as Callable;
+      if (MODIFIERS.has(key)) return multiplyRuns(member, runs, fixtures);
+      if (!FACTORIES.has(key)) return member;
+      return (...args: unknown[]) =>
+        multiplyRuns(member.apply(target, args), runs, key === 'extend' ? addDependents(fixtures, args) : fixtures);
+    },
+  }) as Api;
+}
+
+/** Returns `fixtures` and all fixtures in the arguments of `test.extend` that depend on them. */
+function addDependents(fixtures: readonly string[], args: readonly unknown[]): readonly string[] {
+  const [first, ...rest] = args;
+  const definitions = Object.entries(typeof first === 'string' ? { [first]: rest } : (first as object));
+  const found = definitions.find(([name, value]) => !fixtures.includes(name) && usesAny([value].flat(), fixtures));
+  return found === undefined ? fixtures : addDependents([...fixtures, found[0]], args);
+}
+
+/** Returns whether a function among `values` has one of `fixtures` in its parameter list. */
+function usesAny(values: readonly unknown[], fixtures: readonly string[]): boolean {
+  const parameters = values.flatMap((value) =>
+    typeof value === 'function' ? (/\([^)]*/.exec(String(value))?.[0].match(/[\w$]+/g) ?? []) : [],
+  );
+  return parameters.some((name) => fixtures.includes(name));
+}
+
+/** Returns the number of a run, starting at 1, or undefined if the test was not multiplied. */
+export function runOf(task: Task): number | undefined {
+  const match = RUN_SUFFIX.exec(task.name);
+  return match === null ? undefined : Number(match[1]);
+}
+
+/** Returns the number of earlier runs of a test, including those from Vitest's `repeats` option. */
+export function repetitionOf(task: Task): number {
+  return ((runOf(task) ?? 1) - 1) * ((task.repeats ?? 0) + 1) + (task.result?.repeatCount ?? 0);
+}
+
+/** Returns a shell command that runs only this test, with the given environment variables. */
+export function formatReplayCommand(task: Task, variables: Readonly<Record<string, string | number>> = {}): string {
+  const names = [task.name.replace(RUN_SUFFIX, '')];
+  for (let { suite } = task; suite !== undefined; suite = suite.suite) names.unshift(suite.name);
+  const pattern = `^${names.join(' ').replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`;
+  const program = process.env['PEERSTER_PROGRAM'];
+  const environment = { ...(program && { PEERSTER_PROGRAM: program }), ...variables, PEERSTER_TEST_RUNS: 1 };
+  const assignments = Object.entries(environment).map(([name, value]) => `${name}=${quote(String(value))}`);
+  return [...assignments, 'npx vitest run', ...selectFile(task.file).map(quote), '-t', quote(pattern)].join(' ');
+}
+
+/** Returns the arguments that select a test file. The file's `name` is its path relative to the project's root. */
+function selectFile({ filepath, name, projectName }: Task['file']): readonly string[] {
+  if (projectName) return ['--project', projectName, name];
+  const root = relative('.', filepath.slice(0, -name.length));
+  return root === '' ? [name] : ['--root', root, name];
+}
+
+function quote(word: string): string {
+  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,0 +1,63 @@
+// Runs the suites in test/fixtures/vitest-suite with the built package, in a project outside the repository.
+import { exec } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ROOT } from '../../architecture/sources.js';
+import { newDirectory } from '../../support/test-directory.js';
+
+function createProject() {
+  const [cwd, temporary] = [newDirectory(), newDirectory()];
+  cpSync(join(ROOT, 'test/fixtures/vitest-suite'), cwd, { recursive: true });
+  mkdirSync(join(cwd, 'node_modules'));
+  symlinkSync(ROOT, join(cwd, 'node_modules/peerster'));
+  for (const name of ['.bin', 'vitest']) symlinkSync(join(ROOT, 'node_modules', name), join(cwd, 'node_modules', name));
+  const config = { resolve: { preserveSymlinks: true }, test: { testTimeout: 60_000, reporters: ['verbose'] } };
+  writeFileSync(join(cwd, 'vitest.config.mjs'), `export default ${JSON.stringify(config)};`);
+  const env = { ...process.env, NO_COLOR: '1', TMPDIR: temporary, PEERSTER_DEFAULT_SEED: '10' };
+  const run = (command: string) =>
+    new Promise<string>(
+      (resolve) =>
+        void exec(command, { cwd, env }, (error, stdout, stderr) =>
+          resolve(`${stdout}${stderr}exit status ${error?.code ?? 0}`),
+        ),
+    );
+  return { cwd, temporary, run };
+}
+
+function isRunning(pid: string): boolean {
+  try {
+    return process.kill(Number(pid), 0);
+  } catch {
+    return false;
+  }
+}
+
+test('tests that share a server are isolated and leave no process or directory behind', async () => {
+  const { cwd, temporary, run } = createProject();
+  expect(await run('npx vitest run isolation')).toContain('exit status 0');
+  const pids = readFileSync(join(cwd, 'pids'), 'utf8').trim().split('\n');
+  await expect.poll(() => pids.filter(isRunning)).toEqual([]);
+  expect(readdirSync(temporary).filter((name) => /^(peerster-(?!.*cache)|_)/.test(name))).toEqual([]);
+});
+
+test.for(['npx vitest run fake-timers --pool=threads', 'FAKE_BEFORE_IMPORT=1 npx vitest run fake-timers'])(
+  'fake timers do not affect the client: %s',
+  async (command) => {
+    expect(await createProject().run(command)).toContain('exit status 0');
+  },
+);
+
+test('each run gets a new seed, and the printed command replays only the failed run', async () => {
+  const { run } = createProject();
+  const output = await run('PEERSTER_TEST_RUNS=3 PEERSTER_TEST_ENGINE=local npx vitest run runs');
+  expect(output).toContain('1 failed | 6 passed (7)');
+  const replay = await run(`export PEERSTER_TEST_RUNS=3; ${/to replay this run: (.*)/.exec(output)?.[1]}`);
+  expect(replay).toContain('1 failed | 2 skipped (3)');
+  expect(replay).toContain("{ engine: 'local', seed: 11 }");
+});
+
+test('several runs with a fixed seed cause one warning', async () => {
+  const output = await createProject().run('PEERSTER_TEST_RUNS=3 PEERSTER_TEST_SEED=0 npx vitest run runs -t fails');
+  expect(output.match(/repeated runs use the same seed/g)).toHaveLength(1);
+});
