@@ -17,9 +17,9 @@ from peerster import faults
 def scenario(network: peerster.Network, timeout: float) -> list[str]:
     """Runs the test and returns a description of each failure."""
     network.add_faults(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
-    texts = network.send_from_all()
+    texts = peerster.send_from_all(network)
     network.await_converged(timeout)
-    return network.check_delivery(texts)
+    return peerster.check_delivery(network, texts)
 
 
 if __name__ == "__main__":
@@ -34,14 +34,16 @@ if __name__ == "__main__":
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--timeout", type=float, default=120.0, help="seconds to wait for convergence")
     options = parser.parse_args()
+    if options.interface and not options.submission:
+        parser.error("--interface requires --submission")
+    program = peerster.ExternalProgram(directory=options.submission, interface=options.interface)
     result = peerster.grade(
         lambda network: scenario(network, options.timeout),
         topology="ring",
         nodes=10,
         engine=options.engine,
         seed=options.seed,
-        external=options.submission,
-        interface=options.interface,
+        external=program if options.submission else None,
     )
     print(result)
     sys.exit(result.exit_code)

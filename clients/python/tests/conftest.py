@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 from peerster import Network, Node
-from peerster._creation import build_create_request
 from peerster.testing import StartNetwork
 
 pytest_plugins = ["pytester"]
@@ -38,7 +37,7 @@ def create_network(server: str) -> StartNetwork:
     """A function that creates a network on the shared server. It takes the network options of ``Network.start``."""
 
     def create(topology: str | Sequence[tuple[str, str]] | None = "line", **options: Any) -> Network:
-        return Network.create(server, build_create_request(topology=topology, **options))
+        return Network.open(server, topology=topology, **options)
 
     return create
 

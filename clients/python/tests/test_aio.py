@@ -28,7 +28,7 @@ async def drive_a_network() -> None:
         assert [match.node async for match in search] == ["n3"]
         download = await network["n1"].download(file.metahash, "copy.txt")
         assert (await download.result()).stored_chunk_count == 2
-        assert b"".join([piece async for piece in network["n1"].read(file.metahash)]) == b"x" * 9_000
+        assert b"".join([piece async for piece in network["n1"].read_file(file.metahash)]) == b"x" * 9_000
         assert [node.name for node in network] == ["n1", "n2", "n3"]
         assert "n1" in network
 

@@ -26,7 +26,7 @@ def test_idle_threads_neither_fail_nor_advance_the_clock(create_network: StartNe
     network = create_network("line", nodes=3, membership=True)
     network.await_converged()
     start, node = network.advance(0), network["n2"]
-    node.default_timeout = 0.01
+    node._default_timeout = 0.01
     with ThreadPoolExecutor() as pool, node.watch() as one, network.watch() as every, node.watch_members() as members:
         next(members)
         reads = [pool.submit(one.__next__), pool.submit(every.__next__)]

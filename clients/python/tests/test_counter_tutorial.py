@@ -9,12 +9,10 @@ import subprocess
 import sys
 from itertools import islice
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from peerster import Network, Node
-from peerster.testing import StartNetwork
+from peerster import Node
 
 pytestmark = pytest.mark.slow
 
@@ -26,15 +24,8 @@ TESTS = "\n\n".join([HEALTHY, PARTITION, RESTART])
 
 
 @pytest.fixture
-def project(
-    pytester: pytest.Pytester, create_network: StartNetwork, monkeypatch: pytest.MonkeyPatch
-) -> pytest.Pytester:
-    """The reader's directory. Its networks share one server, because starting a server for each seed is slow."""
-
-    def start(directory: object, program_path: object, **options: Any) -> Network:
-        return create_network(**options)
-
-    monkeypatch.setattr(Network, "start", start)
+def project(pytester: pytest.Pytester) -> pytest.Pytester:
+    """The reader's directory."""
     pytester.makepyfile(test_counter=TESTS)
     return pytester
 
@@ -65,7 +56,7 @@ def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: p
 
 
 def test_the_seed_on_the_page_fails(project: pytest.Pytester) -> None:
-    [arguments] = re.findall(r"^\.venv/bin/pytest (.* --peerster-seed \d+)$", PAGE, re.M)
+    [arguments] = re.findall(r"^\.venv/bin/pytest ('.*\[\d+\]')$", PAGE, re.M)
     project.makepyfile(counter=BUGGY)
     result = project.runpytest_inprocess(*shlex.split(arguments))
     assert "TIMED_OUT: the condition was still false" in result.stdout.str(), (

@@ -263,7 +263,7 @@ def test_asyncio_runs_plain_and_coroutine_handlers(create_network: StartNetwork,
             assert asyncio.all_tasks() == {asyncio.current_task()}
 
     async def main(network: Network) -> None:
-        await greet(aio.Network(network.address, network.name), "n1", "n2")
+        await greet(await aio.Network.open(network.address, network.name), "n1", "n2")
         await greet(aio.Node(alice.address), "alice", "alice")
 
     with create_network(nodes=2) as network:

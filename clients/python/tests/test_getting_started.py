@@ -38,7 +38,7 @@ def test_five_emulated_nodes_handle_peers_messages_restarts_and_partitions(peers
     assert n5.version_vector() == {"n1": 1}
 
     n4.kill()
-    assert network.running_nodes() == [n1, n2, n3, n5]
+    assert network.node_statuses()[3].state is NodeState.DOWN
     assert n4 in network
     sent = n1.send("while n4 is down")
     n4.restart()
@@ -80,14 +80,6 @@ def test_node_restart_also_restarts_a_running_node(create_network: StartNetwork)
     assert texts(node) == []
 
 
-def test_paused_node_is_not_running(create_network: StartNetwork) -> None:
-    network = create_network(nodes=2)
-    network["n2"].pause()
-    assert network.running_nodes() == [network["n1"]]
-    network["n2"].resume()
-    assert network.running_nodes() == network.nodes
-
-
 def test_started_node_restarts_on_the_same_addresses_and_keeps_its_storage(
     peerster_node: StartNode, tmp_path: Path
 ) -> None:
@@ -96,6 +88,8 @@ def test_started_node_restarts_on_the_same_addresses_and_keeps_its_storage(
     node.send("hello")
     node.kill()
     assert f"returncode={-signal.SIGKILL}" in repr(node.process)
+    with pytest.raises(PeersterError, match="INVALID_STATE: .*already down"):
+        node.kill()
     for _ in range(2):  # The second restart finds the node running.
         node.restart()
         info = node.info()
@@ -108,7 +102,7 @@ def test_started_node_restarts_on_the_same_addresses_and_keeps_its_storage(
 def test_connected_node_fetches_its_identity_and_rejects_lifecycle_calls(alice: Node) -> None:
     with Node(alice.address) as node:
         assert (node.name, node.gossip_address) == ("alice", alice.gossip_address)
-        for call in (node.kill, node.restart, node.pause, node.resume):
+        for call in (node.kill, node.restart):
             with pytest.raises(PeersterError, match="UNSUPPORTED: cannot .*part of a network"):
                 call()
 
@@ -153,15 +147,13 @@ def test_asyncio_client_has_the_same_properties_and_lifecycle_methods() -> None:
             n1, n2, n3 = network
             assert n2.gossip_address == (await n2.info()).gossip_address
             await n2.kill()
-            assert await network.running_nodes() == [n1, n3]
+            assert (await network.node_statuses())[1].state is NodeState.DOWN
             await n2.restart()
             n4 = await network.add_node(neighbors=n1)
             await network.remove(n3)
             assert network.nodes == [n1, n2, n4]
-            async with aio.Network(network.address, network.name) as connected:
-                with pytest.raises(PeersterError, match=r"call node_statuses\(\) first"):
-                    len(connected)
-                await connected.node_statuses()
+            async with await aio.Network.open(network.address) as connected:
+                assert (connected.name, connected.seed) == (network.name, network.seed)
                 assert len(connected) == 3
 
     asyncio.run(scenario())

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 def test_timeout_in_the_scenario_counts_as_a_failure() -> None:
     def scenario(network: Network) -> list[str]:
         fault_id = network.partition("n3")
-        network.send_from_all()
+        peerster.send_from_all(network)
         network.await_converged(2)
         return [f"{fault_id} had no effect"]
 
@@ -45,30 +45,23 @@ STDIO_NODE = Path(__file__).parents[3] / "test/fixtures/stdio-node"
 
 def test_stdio_node_is_graded_in_virtual_time() -> None:
     def scenario(network: Network) -> list[str]:
-        texts = network.send_from_all()
+        texts = peerster.send_from_all(network)
         network.await_converged(600)
         assert network.info().engine == Engine.EMULATED
-        return network.check_delivery(texts)
+        return peerster.check_delivery(network, texts)
 
-    node = ExternalProgram(node="node node.mjs", directory=os.path.relpath(STDIO_NODE))
-    assert (
-        str(peerster.grade(scenario, nodes=3, seed=3, delay=0.01, loss=0.2, external=node, interface="stdio")) == "PASS"
-    )
-    assert node.interface is None
+    node = ExternalProgram(node="node node.mjs", directory=os.path.relpath(STDIO_NODE), interface="stdio")
+    assert str(peerster.grade(scenario, nodes=3, seed=3, delay=0.01, loss=0.2, external=node)) == "PASS"
 
 
 def test_invalid_interface_is_rejected() -> None:
     with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
-        Network.start(external=ExternalProgram(), interface="pipes")  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
         ExternalProgram(interface="pipes")  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="external"):
-        Network.start(interface="stdio")
 
 
 def test_asyncio_grade_reports_the_failures_of_the_scenario() -> None:
     async def scenario(network: aio.Network) -> AsyncIterator[str]:
-        for failure in await network.check_delivery(["never sent"]):
+        for failure in await aio.check_delivery(network, ["never sent"]):
             yield failure
 
     result = asyncio.run(aio.grade(scenario, nodes=2, seed=1))
@@ -83,11 +76,11 @@ def test_invalid_outcome_has_exit_code_3() -> None:
 
 def test_check_delivery_reports_missing_and_extra_rumors(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=3)
-    texts = network.send_from_all()
+    texts = peerster.send_from_all(network)
     network.await_converged()
-    assert network.check_delivery(texts) == []
+    assert peerster.check_delivery(network, texts) == []
     network.kill("n2")
-    assert network.check_delivery(texts[1:] + ["more"]) == [
+    assert peerster.check_delivery(network, texts[1:] + ["more"]) == [
         "n1 is missing rumors: more",
         "n1 has extra rumors: from n1",
         "n3 is missing rumors: more",
@@ -98,6 +91,6 @@ def test_check_delivery_reports_missing_and_extra_rumors(create_network: StartNe
 def test_fault_with_a_duration_heals_automatically(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
     network.add_faults(faults.with_duration(2, faults.partition("n1")))
-    assert len(network.faults()) == 1
+    assert len(network.info().faults) == 1
     network.advance(2.1)
-    assert network.faults() == []
+    assert network.info().faults == []

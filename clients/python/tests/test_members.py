@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from peerster import MemberChange, MemberChangeReason, MemberSnapshot, MemberState, Network, Node, PeersterError
-from peerster._creation import build_create_request
 from peerster.testing import StartNetwork
 
 
@@ -18,7 +17,7 @@ from peerster.testing import StartNetwork
 def cluster(server: str, tmp_path: Path) -> Iterator[Network]:
     file = tmp_path / "cluster.yaml"
     file.write_text("join: n1\nnodes: 3\nseed: 7\n", encoding="utf-8")
-    with Network.create(server, build_create_request(topology=None, file=file)) as network:
+    with Network.open(server, file=file) as network:
         network.advance(10)
         yield network
 

@@ -113,7 +113,7 @@ def test_every_kind_of_fault_can_be_added_and_healed(create_network: StartNetwor
         faults.slow("n2", 0.005),
     ]
     ids = network.add_faults(*kinds)
-    assert [each.id for each in network.faults()] == ids
+    assert [each.id for each in network.info().faults] == ids
     assert sorted(network.heal()) == sorted(ids)
 
 
@@ -139,19 +139,69 @@ class CallRecorder(grpc.UnaryUnaryClientInterceptor):
 
 def test_network_and_its_nodes_use_a_custom_channel(create_network: StartNetwork) -> None:
     served, recorder = create_network("line", nodes=2), CallRecorder()
-    network = Network(
+    network = Network.open(
         served.address, served.name, channel=grpc.intercept_channel(grpc.insecure_channel(served.address), recorder)
     )
-    network.info()
     network["n1"].info()
     network.close()
-    assert recorder.called == ["GetNetwork", "GetNode"]
+    assert recorder.called == ["GetNetwork", "ListNodes", "GetNode"]
 
 
 def test_network_file_can_reference_other_files(create_network: StartNetwork, tmp_path: Path) -> None:
     (tmp_path / "edges.txt").write_text("ann bob\n")
     (tmp_path / "pair.yaml").write_text("topology: {file: edges.txt}\n")
     with pytest.raises(PeersterError, match="edges.txt"):
-        create_network(file=tmp_path / "pair.yaml")
-    network = create_network(file=tmp_path / "pair.yaml", files=["edges.txt"])
+        create_network(None, file=tmp_path / "pair.yaml")
+    network = create_network(None, file=tmp_path / "pair.yaml", files=["edges.txt"])
     assert [node.name for node in network] == ["ann", "bob"]
+
+
+def test_open_creates_a_network_only_if_it_has_creation_options(server: str) -> None:
+    with pytest.raises(PeersterError, match="UNKNOWN_NETWORK"):
+        Network.open(server, "opened")
+    with Network.open(server, "opened", seed=0) as created:
+        assert (len(created), len(created.info().links)) == (5, 5)  # A ring.
+        created["n1"].send("hello")
+    with Network.open(server, "opened") as attached, Network.open(server, "opened", seed=0) as reopened:
+        assert attached["n1"].version_vector() == reopened["n1"].version_vector() == {"n1": 1}
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"file": "net.yaml", "nodes": 5, "loss": 0}, "file cannot be combined with nodes, loss"),
+        ({"files": ["edges.txt"]}, "files requires file"),
+        ({"topology": [("a", "b")], "nodes": 3}, "nodes cannot be combined with a list of links"),
+    ],
+)
+def test_options_that_would_be_ignored_are_rejected(options: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        Network.start(**options)
+
+
+def test_calls_that_select_nothing_are_rejected(create_network: StartNetwork) -> None:
+    network = create_network(nodes=2)
+    for select in network.kill, network.restart, network.pause, network.partition:
+        with pytest.raises(ValueError, match="no node is selected"):
+            select([])
+    with pytest.raises(ValueError, match="no node is selected"):
+        network.run_until(nodes=[])
+    with pytest.raises(ValueError, match="no fault"):
+        network.add_faults()
+    with pytest.raises(ValueError, match="version vector is empty"):
+        network["n1"].await_rumors({})
+
+
+def test_run_until_raises_unless_the_event_occurs(create_network: StartNetwork) -> None:
+    network = create_network(nodes=2, delay=0.1)
+    network["n1"].send("hello")
+    network.run_until("packet")
+    with pytest.raises(PeersterError, match="TIMED_OUT: no matching event occurred within 2 s"):
+        network.run_until("node", timeout=2)
+
+
+def test_ineffective_partition_warns_at_the_line_of_the_caller(create_network: StartNetwork) -> None:
+    network = create_network([("a", "b"), ("c", "d")])
+    with pytest.warns(UserWarning) as caught:
+        network.partition(["a", "b"])
+    assert caught[0].filename == __file__

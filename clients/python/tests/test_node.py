@@ -46,7 +46,7 @@ def test_default_strategy_is_tree_and_start_failure_includes_the_output(peerster
 def test_timeout_message_states_whether_a_retry_is_safe() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent, Node(f"127.0.0.1:{silent.getsockname()[1]}") as node:
         with pytest.raises(PeersterError) as caught:
-            node._call(node._rpc.RemovePeer, pb.RemovePeerRequest(), timeout=0.05)
+            node._call(node.rpc.RemovePeer, pb.RemovePeerRequest(), timeout=0.05)
     warning = "the call may still take effect"
     assert caught.value.code == grpc.StatusCode.DEADLINE_EXCEEDED
     assert caught.value.message == f"RemovePeer timed out after 0.05 s; {warning}: it is safe to retry"
@@ -81,7 +81,7 @@ def test_shared_local_file_can_be_read_back(alice: Node, tmp_path: Path) -> None
     path.write_bytes(b"x" * 9_000)
     shared = alice.share(path)
     assert (shared.name, shared.chunk_count) == ("notes.txt", 2)
-    assert b"".join(alice.read(shared.metahash)) == b"x" * 9_000
+    assert b"".join(alice.read_file(shared.metahash)) == b"x" * 9_000
     with pytest.raises(ValueError, match="a name"):
         alice.share(b"bytes")
 
@@ -135,7 +135,13 @@ def test_unreachable_address_fails_instead_of_hanging() -> None:
 def test_calls_on_a_closed_client_raise_client_closed(alice: Node) -> None:
     node = Node(alice.address)
     node.close()
-    calls = (node.info, node.watch, node.events, lambda: node.share(b"text", "name"), lambda: list(node.read("00")))
+    calls = (
+        node.info,
+        node.watch,
+        node.events,
+        lambda: node.share(b"text", "name"),
+        lambda: list(node.read_file("00")),
+    )
     for call in calls:
         with pytest.raises(PeersterError, match="CLIENT_CLOSED"):
             call()

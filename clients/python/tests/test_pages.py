@@ -53,7 +53,9 @@ def test_documented_tests_pass(pytester: pytest.Pytester, engine: str, tests: li
 
 SUBSTITUTIONS = {
     # Use a few unsandboxed nodes in virtual time. Ten nodes on sockets need ten seconds and an idle machine.
-    'nodes=10, external="students/ann"': 'nodes=3, external="students/ann", interface="stdio"',
+    'nodes=10, external="students/ann"': (
+        'nodes=3, external=peerster.ExternalProgram(directory="students/ann", interface="stdio")'
+    ),
     "nodes=5, external": "nodes=3, external",
     "sandboxed=True": "sandboxed=False",
 }

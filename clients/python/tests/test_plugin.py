@@ -45,18 +45,18 @@ def test_failed_test_reports_network_output_missing_rumors_and_rerun_command(pyt
             network.partition("n3")
             network["n1"].send("hello")
             network["n2"].await_rumors({"n1": 1})
-            assert network.run_until_delivered({"n1": 1}, "n3", timeout=0.1)
+            network["n3"].await_rumors({"n1": 1}, timeout=0.1)
     """)
     result = pytester.runpytest_inprocess("--peerster-seed", "7", "--peerster-engine", "local")
     result.stdout.fnmatch_lines(
         [
-            "*peerster network net1 (seed 7), recent output of n1*",
+            "*peerster network test-1 (seed 7), recent output of n1*",
             "CLIENT MESSAGE hello",
             "*recent output of n2*",
             "RUMOR origin n1 from n1 ID 1 contents hello",
             "*missing rumors*",
             "n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)",
-            "pytest '*::test_that_fails' --peerster-engine local --peerster-seed 7",
+            "pytest *::test_that_fails --peerster-engine local --peerster-seed 7 *",
         ]
     )
     result.stdout.no_fnmatch_line("STATUS from *")  # Routine lines are filtered out.
@@ -78,7 +78,7 @@ def test_traceback_ends_at_the_call_in_the_test(pytester: pytest.Pytester) -> No
 
 
 def test_watch_times_out_by_default(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pytest_peerster._DEFAULT_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr("pytest_peerster._factory._DEFAULT_TIMEOUT_SECONDS", 0.2)
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
             next(peerster_network("line", nodes=2, engine="local")["n2"].watch())
@@ -134,10 +134,10 @@ def test_options_override_the_engine_and_seed_of_a_network_file(pytester: pytest
             assert False, f"{network.engine} {network.seed}"
     """)
     own = pytester.runpytest_inprocess()
-    own.stdout.fnmatch_lines(["*AssertionError: local 5", "pytest '*::test_that_fails' --peerster-seed 5"])
+    own.stdout.fnmatch_lines(["*AssertionError: local 5", "pytest *::test_that_fails --peerster-seed 5 *"])
     others = pytester.runpytest_inprocess("--peerster-engine", "emulated", "--peerster-seed", "7")
     others.stdout.fnmatch_lines(
-        ["*AssertionError: emulated 7", "pytest '*::test_that_fails' --peerster-engine emulated --peerster-seed 7"]
+        ["*AssertionError: emulated 7", "pytest *::test_that_fails --peerster-engine emulated --peerster-seed 7 *"]
     )
 
 
@@ -179,22 +179,26 @@ def test_network_fixtures_start_a_self_organizing_cluster(pytester: pytest.Pytes
 
 def test_asyncio_fixtures_start_report_and_stop_nodes_and_networks(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
-        import asyncio, os
+        import asyncio
+        import peerster, pytest
 
-        PIDS = []
+        STARTED = []
 
         def test_that_fails(peerster_aio_node, peerster_aio_network):
             asyncio.run(drive(peerster_aio_node, peerster_aio_network))
 
         async def drive(start_node, start_network):
             node, network = await asyncio.gather(start_node("alice"), start_network("line", nodes=2))
-            PIDS.extend([node.process.pid, network.process.pid])
+            STARTED.extend([node, network])
             await node.send("from a node")
             await network["n1"].send("from a network")
             assert await network.await_converged() == {}
 
-        def test_processes_are_gone():
-            assert len(PIDS) == 2 and not any(os.path.exists(f"/proc/{pid}") for pid in PIDS)
+        def test_node_and_network_are_gone():
+            node, network = STARTED
+            assert not node.process.is_running
+            with pytest.raises(peerster.PeersterError, match="UNKNOWN_NETWORK"):
+                peerster.Network.open(network.address, network.name)
     """)
     result = pytester.runpytest_inprocess()
     for line in ["CLIENT MESSAGE from a node", "*recent output of n1*", "CLIENT MESSAGE from a network"]:

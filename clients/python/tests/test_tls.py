@@ -14,7 +14,6 @@ import pytest
 from peerster import Network, Node, PeersterError, aio
 from peerster._channel_options import TLS_OPTIONS
 from peerster.testing import StartNetwork, StartNode
-from peerster.v1alpha import network_pb2 as pb
 
 from .certificates import CLIENT_FILES, copy, make_client, renew
 from .proxy import Proxy
@@ -91,10 +90,9 @@ def test_networks_can_be_created_and_used_over_tls(peerster_network: StartNetwor
     started = peerster_network("line", nodes=2, tls=tmp_path / "server")
     started["n1"].send("hello")
     files = copy(tmp_path / "server", tmp_path / "files")
-    request = pb.CreateNetworkRequest(topology=pb.Topology(name="line", nodes=2))
     with (
-        Network(started.address, started.name, tls=files) as there,
-        Network.create(started.address, request, tls=files) as made,
+        Network.open(started.address, started.name, tls=files) as there,
+        Network.open(started.address, topology="line", nodes=2, tls=files) as made,
     ):
         made["n1"].send("hello")
         for network in (there, made):

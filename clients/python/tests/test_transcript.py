@@ -4,7 +4,17 @@ from __future__ import annotations
 
 import pytest
 
-from peerster import EngineName, MessageKind, Network, Node, NodeState, ObstacleKind, PeersterError, SearchEndReason
+from peerster import (
+    EngineName,
+    MessageKind,
+    Network,
+    Node,
+    NodeState,
+    ObstacleKind,
+    PeersterError,
+    RumorQuery,
+    SearchEndReason,
+)
 from peerster.testing import StartNetwork
 
 from .proxy import Proxy
@@ -110,24 +120,26 @@ def step_11_search(node: Node) -> None:
 def step_12_download(node: Node) -> None:
     file = node.download(METAHASH, "copy.txt").result()
     assert (file.name, file.size_bytes, file.stored_chunk_count) == ("copy.txt", 20_000, 3)
-    assert b"".join(node.read(METAHASH)) == CONTENT
+    assert b"".join(node.read_file(METAHASH)) == CONTENT
     assert [each.name for each in node.files()] == ["copy.txt"]
 
 
 def steps_13_and_14_partition(network: Network) -> str:
     fault_id = network.partition("n1..n2")
-    assert [each.id for each in network.faults()] == [fault_id]
+    assert [each.id for each in network.info().faults] == [fault_id]
     assert network["n1"].send("left").id == 3
     assert network["n5"].send("right").id == 2
-    assert network.run_until_delivered({"n1": 3}, "n1..n2")
-    assert network.run_until_delivered({"n5": 2}, "n3..n5")
+    for node in network.nodes[:2]:
+        node.await_rumors({"n1": 3}, timeout=60)
+    for node in network.nodes[2:]:
+        node.await_rumors({"n5": 2}, timeout=60)
     network.advance(0.5)
     assert network["n3"].version_vector() == {"n1": 2, "n5": 2}
     return fault_id
 
 
 def steps_15_and_16_explain(network: Network, fault_id: str) -> None:
-    rumor = network.explain("n1", 3, "n5")
+    rumor = network.explain(RumorQuery("n1", 3, "n5"))
     assert not rumor.converged
     [missing] = rumor.missing
     assert (missing.node, missing.origin, missing.first_id, missing.last_id, sorted(missing.replicas)) == (
@@ -144,7 +156,7 @@ def steps_15_and_16_explain(network: Network, fault_id: str) -> None:
 
 def step_17_heal(network: Network, fault_id: str) -> None:
     assert network.heal(fault_id) == [fault_id]
-    assert network.faults() == []
+    assert network.info().faults == []
     assert network.await_converged() == {"n1": 3, "n5": 2}
     assert network.explain().converged
 
@@ -190,4 +202,5 @@ def step_23_report(network: Network) -> None:
 
 def step_24_delete(network: Network) -> None:
     network.delete()
-    assert network.name not in network.list_networks()
+    with pytest.raises(PeersterError, match="UNKNOWN_NETWORK"):
+        network.info()

@@ -9,8 +9,18 @@ from typing import Any, get_args, get_type_hints
 
 import pytest
 
-from peerster import Engine, EngineName, Network, Node, PeersterError, ProgramInterface, ProgramInterfaceName, aio
-from peerster._creation import NetworkKeywords
+from peerster import (
+    Engine,
+    EngineName,
+    ExternalProgram,
+    Network,
+    Node,
+    PeersterError,
+    ProgramInterface,
+    ProgramInterfaceName,
+    aio,
+)
+from peerster._creation import CreationKeywords, build_create_request
 from peerster.testing import StartAioNetwork, StartAioNode, StartNetwork, StartNode, _AioNodeKeywords, _NodeKeywords
 
 # The next three functions never run. mypy checks them, and fails if a line with an ignore comment has no such error.
@@ -23,7 +33,7 @@ def misspell_fixture_arguments(network: StartNetwork, node: StartNode) -> None:
     network(nodes="3")  # type: ignore[arg-type]
     network(engine="emulator")  # type: ignore[arg-type]
     network(strategy="monger")  # type: ignore[arg-type]
-    network(external="ann", interface="stdin")  # type: ignore[arg-type]
+    network(external=ExternalProgram(interface="stdin"))  # type: ignore[arg-type]
     node("bob", peers=[node("alice")], strategy=Path("flood.ts"))
     node("bob", peer="127.0.0.1:5000")  # type: ignore[call-arg]
     node(strategy="trees")  # type: ignore[arg-type]
@@ -49,8 +59,7 @@ def misspell_reason(error: PeersterError) -> list[bool]:
 @pytest.mark.parametrize(
     ("keywords", "start"),
     [
-        (NetworkKeywords, Network.start),
-        (NetworkKeywords, aio.Network.start),
+        (CreationKeywords, build_create_request),
         (_NodeKeywords, Node.start),
         (_AioNodeKeywords, aio.Node.start),
     ],

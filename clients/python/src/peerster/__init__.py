@@ -14,6 +14,7 @@ Example:
 
 from peerster import faults
 from peerster._creation import ExternalProgram, ProgramLimits
+from peerster._queries import DownloadQuery, PrivateMessageQuery, RumorQuery
 from peerster.enums import (
     DeliveryStatus,
     Engine,
@@ -54,7 +55,7 @@ from peerster.models import (
 from peerster.sync.download import Download
 from peerster.sync.event_loop import Application, EventLoop, Timer
 from peerster.sync.events import EventStream
-from peerster.sync.grading import grade
+from peerster.sync.grading import check_delivery, grade, send_from_all
 from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.sync.search import Search
@@ -67,6 +68,7 @@ __all__ = [
     "Application",
     "DeliveryStatus",
     "Download",
+    "DownloadQuery",
     "Engine",
     "EngineName",
     "ErrorReason",
@@ -98,9 +100,11 @@ __all__ = [
     "PeerDialect",
     "PeerReachability",
     "PeersterError",
+    "PrivateMessageQuery",
     "ProgramInterface",
     "ProgramInterfaceName",
     "ProgramLimits",
+    "RumorQuery",
     "RunResult",
     "Search",
     "SearchEndReason",
@@ -110,7 +114,9 @@ __all__ = [
     "SyncMode",
     "Timer",
     "Watch",
+    "check_delivery",
     "faults",
     "grade",
+    "send_from_all",
     "sweep",
 ]

@@ -6,9 +6,10 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypedDict
+from typing import TypedDict, get_args
 
 from peerster import _requests as to
+from peerster._program import find_program
 from peerster._requests import Seconds
 from peerster.enums import Engine, EngineName, ProgramInterface, ProgramInterfaceName, StrategyName
 from peerster.v1alpha import network_pb2 as pb
@@ -85,27 +86,38 @@ ExternalProgramOrDirectory = ExternalProgram | str | os.PathLike[str]
 """An external program, or the path of a directory whose build and start commands are detected automatically."""
 
 
-class NetworkKeywords(TypedDict, total=False):
-    """The keyword-only arguments of ``Network.start``."""
+Topology = str | Sequence[tuple[str, str]]
+"""The name of a topology, or a list of links."""
 
-    nodes: int
+_MIN_RING_NODES = 3
+_DEFAULT_NODE_COUNT = 5
+
+
+class CreationKeywords(TypedDict, total=False):
+    """The keyword-only arguments that describe a new network, in both ``Network.start`` and ``Network.open``."""
+
+    nodes: int | None
     file: str | Path | None
     files: Sequence[str]
     engine: Engine | EngineName | None
     seed: int | None
     settings: Mapping[str, float] | None
-    strategy: StrategyName | None
+    strategy: StrategyName | os.PathLike[str] | None
     cluster: str | None
     join: str | Sequence[str]
     membership: bool
     tags: Mapping[str, str] | None
     encrypted: bool
     delay: Seconds | None
-    loss: float
+    loss: float | None
     max_output_lines: int
     external: ExternalProgramOrDirectory | None
-    interface: ProgramInterface | ProgramInterfaceName | None
     storage: bool
+
+
+class NetworkKeywords(CreationKeywords, total=False):
+    """The keyword-only arguments of ``Network.start``."""
+
     attach: str | os.PathLike[str] | None
     tls: str | os.PathLike[str] | None
     directory: str | Path | None
@@ -115,13 +127,13 @@ class NetworkKeywords(TypedDict, total=False):
 class NetworkOptions(NetworkKeywords, total=False):
     """All arguments of ``Network.start``."""
 
-    topology: str | Sequence[tuple[str, str]] | None
+    topology: Topology | None
 
 
 def build_create_request(
+    topology: Topology | None,
     *,
-    topology: str | Sequence[tuple[str, str]] | None,
-    nodes: int = 5,
+    nodes: int | None = None,
     file: str | Path | None = None,
     files: Sequence[str] = (),
     engine: Engine | EngineName | None = None,
@@ -134,18 +146,17 @@ def build_create_request(
     tags: Mapping[str, str] | None = None,
     encrypted: bool = False,
     delay: Seconds | None = None,
-    loss: float = 0.0,
+    loss: float | None = None,
     max_output_lines: int = 0,
     external: ExternalProgramOrDirectory | None = None,
-    interface: ProgramInterface | ProgramInterfaceName | None = None,
     storage: bool = False,
 ) -> pb.CreateNetworkRequest:
-    """Raises ValueError if the engine or the interface is unknown, and OSError if a file cannot be read."""
+    """Raises ValueError if the engine is unknown or options conflict, and OSError if a file cannot be read."""
     request = pb.CreateNetworkRequest(
         engine=to.enum_value("engine", Engine, pb.NetworkEngine, engine),
         seed=seed,
         max_output_lines=max_output_lines,
-        program=_program_message(external, interface),
+        program=_program_message(external),
         strategy=os.fspath(strategy or ""),
         cluster=cluster or "",
         join=[join] if isinstance(join, str) else join,
@@ -155,31 +166,56 @@ def build_create_request(
         storage=storage,
     )
     if file is not None:
+        replaced = {"topology": topology, "nodes": nodes, "settings": settings, "delay": delay, "loss": loss}
+        if conflicts := [option for option, value in replaced.items() if value is not None]:
+            raise ValueError(f"file cannot be combined with {', '.join(conflicts)}: set the values in the network file")
         request.network_file = Path(file).read_text(encoding="utf-8")
         for path in files:
             request.files[path] = (Path(file).parent / path).read_bytes()
         return request
-    links = pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss)
+    if files:
+        raise ValueError("files requires file: pass the network file that references these files")
+    links = pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss or 0)
     request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links))
-    if topology is None:
-        if request.join:
-            request.topology.nodes = nodes
-        return request
-    if isinstance(topology, str):
-        request.topology.CopyFrom(pb.Topology(name=topology, nodes=nodes))
-    else:
+    node_count = _DEFAULT_NODE_COUNT if nodes is None else nodes
+    if topology is None and not join:
+        topology = "ring" if node_count >= _MIN_RING_NODES else "line"
+    if topology is None or isinstance(topology, str):
+        request.topology.CopyFrom(pb.Topology(name=topology or "", nodes=node_count))
+    elif nodes is None:
         request.edges.CopyFrom(pb.EdgeList(links=to.links(topology)))
+    else:
+        raise ValueError("nodes cannot be combined with a list of links, which defines the nodes: omit nodes")
     return request
+
+
+def server_flags(
+    request: pb.CreateNetworkRequest, tls: str | os.PathLike[str] | None, attach: str | os.PathLike[str] | None
+) -> list[str]:
+    """Returns the flags that a server needs in order to create the requested network."""
+    flags = []
+    if request.HasField("program"):
+        flags.append("--allow-programs")
+    if request.strategy not in ("", *get_args(StrategyName)):
+        flags.append("--allow-strategies")
+    if tls is not None:
+        flags += ["--tls", os.path.abspath(tls)]
+    if attach is not None:
+        flags += ["--attach", os.path.abspath(attach)]
+    return flags
+
+
+def server_command(program_path: str | None) -> list[str]:
+    """Returns the command that starts a network server on a free port."""
+    return [*find_program(program_path), "network", "serve", "--port", "0", "--ready"]
 
 
 def _interface_value(interface: str | None) -> pb.ProgramInterface.ValueType:
     return pb.ProgramInterface.ValueType(to.enum_value("interface", ProgramInterface, pb.ProgramInterface, interface))
 
 
-def _program_message(external: ExternalProgramOrDirectory | None, interface: str | None) -> pb.ExternalProgram | None:
+def _program_message(external: ExternalProgramOrDirectory | None) -> pb.ExternalProgram | None:
     if external is None:
-        if interface is not None:
-            raise ValueError("the interface argument requires the external argument")
         return None
     if not isinstance(external, ExternalProgram):
         external = ExternalProgram(directory=external)
@@ -191,7 +227,7 @@ def _program_message(external: ExternalProgramOrDirectory | None, interface: str
         in_place=external.in_place,
         ready_pattern=external.ready_pattern,
         limits=None if external.limits is None else _limits_message(external.limits),
-        program_interface=_interface_value(external.interface if interface is None else interface),
+        program_interface=_interface_value(external.interface),
         sandboxed=external.sandboxed,
         delivery_pattern=external.delivery_pattern,
     )

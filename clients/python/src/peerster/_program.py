@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from collections import deque
 from collections.abc import Mapping, Sequence
 from functools import cached_property
@@ -21,6 +22,7 @@ from typing import cast
 import grpc
 
 from peerster._credentials import Credentials, credentials_for_program
+from peerster._deadline import Deadline
 from peerster.errors import PeersterError
 from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
 
@@ -29,6 +31,7 @@ _MAX_CHUNK_BYTES = 1 << 17
 _MAX_OUTPUT_LINES = 200
 _DRAIN_TIMEOUT_SECONDS = 2.0
 """Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
+_EXIT_POLL_INTERVAL_SECONDS = 0.005
 _READY_PREFIX = '{"ready":true'
 
 # Windows ignores start_new_session. A new process group has the same effect on Ctrl-C.
@@ -105,9 +108,19 @@ class Process:
     def output(self) -> list[str]:
         """The last 200 lines of standard output and standard error, including lines from before a restart."""
         with self._chunk_stored:
-            if _has_unread_bytes(self._pipe):
-                self._chunk_stored.wait(_DRAIN_TIMEOUT_SECONDS)
+            self._wait_for_reader()
             return list(self._output)
+
+    def clear_output(self) -> None:
+        """Discards the output that the program has written so far."""
+        with self._chunk_stored:
+            self._wait_for_reader()
+            self._output.clear()
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the current child has not exited yet."""
+        return self._child.poll() is None
 
     @property
     def pid(self) -> int:
@@ -162,19 +175,23 @@ class Process:
         """
         if self._child.stdin is not None:
             self._child.stdin.close()
-        try:
-            self._child.wait(timeout)
-        except subprocess.TimeoutExpired:
-            self._kill_child()
-        self._reap()
+        # The timeout of Popen.wait would never expire under a frozen clock.
+        deadline = Deadline(timeout)
+        while self.is_running and deadline.remaining():
+            time.sleep(_EXIT_POLL_INTERVAL_SECONDS)
+        self.kill()
 
     def kill(self) -> None:
         """Kills the program and waits for it to exit."""
         self._kill_child()
         self._reap()
 
+    def _wait_for_reader(self) -> None:
+        if _has_unread_bytes(self._pipe):
+            self._chunk_stored.wait(_DRAIN_TIMEOUT_SECONDS)
+
     def _kill_child(self) -> None:
-        if self._child.poll() is not None:
+        if not self.is_running:
             return
         if sys.platform == "win32":
             self._child.kill()

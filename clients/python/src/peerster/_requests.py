@@ -55,6 +55,8 @@ def enum_value(option: str, enum: type[Enum], proto_enum: Any, value: str | None
 
 
 def version_vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
+    if not last_ids:
+        raise ValueError('the version vector is empty: name at least one origin to wait for, for example {"n1": 1}')
     return [pb.VersionVectorEntry(origin=origin, last_id=last_id) for origin, last_id in last_ids.items()]
 
 
@@ -76,8 +78,14 @@ def names(*selections: Nodes) -> list[str]:
     return result
 
 
+def _required_names(*selections: Nodes) -> list[str]:
+    if selected := names(*selections):
+        return selected
+    raise ValueError('no node is selected: pass at least one node, for example "n1"')
+
+
 def nodes(*selections: Nodes) -> npb.NodeSelection:
-    selected = names(*selections)
+    selected = _required_names(*selections)
     return npb.NodeSelection(all=True) if selected == ["*"] else npb.NodeSelection(names=selected)
 
 
@@ -123,11 +131,11 @@ def event_kinds(kinds: Iterable[str]) -> list[pb.EventKind.ValueType]:
 
 
 def event_filter(
-    kinds: Iterable[str], at: Nodes, origin: NodeRef, trace_kinds: Iterable[str]
+    kinds: Iterable[str], at: Nodes | None, origin: NodeRef, trace_kinds: Iterable[str]
 ) -> npb.NetworkEventFilter:
     return npb.NetworkEventFilter(
         kinds=[enum_value("event kind", NetworkEventKind, npb.NetworkEventKind, kind) for kind in kinds],
-        nodes=names(at),
+        nodes=[] if at is None else _required_names(at),
         origin=name(origin),
         trace_kinds=event_kinds(trace_kinds),
     )

@@ -163,7 +163,9 @@ def timed_out(deadline: Deadline, explanation: str = "") -> PeersterError:
 
 _READ_ONLY_PREFIXES = ("Get", "List", "Watch", "Await", "Explain")
 """Name prefixes of the RPCs that have no side effects."""
-_NON_IDEMPOTENT_METHODS = frozenset({"CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"})
+_NON_IDEMPOTENT_METHODS = frozenset(
+    {"CreateNetwork", "AddNodes", "RestartNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"}
+)
 """RPCs that take effect again if retried. All other RPCs are idempotent, except SendMessage and BatchSendMessages."""
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol, TypedDict
 
 from peerster import aio
-from peerster._creation import NetworkKeywords
+from peerster._creation import NetworkKeywords, Topology
 from peerster._credentials import Directory
 from peerster.enums import StrategyName
 from peerster.errors import PeersterError
@@ -60,9 +60,7 @@ class StartNode(Protocol):
 class StartNetwork(Protocol):
     """Type of the ``peerster_network`` fixture, which takes the arguments of ``Network.start``."""
 
-    def __call__(
-        self, topology: str | Sequence[tuple[str, str]] | None = None, **options: Unpack[NetworkKeywords]
-    ) -> Network: ...
+    def __call__(self, topology: Topology | None = None, **options: Unpack[NetworkKeywords]) -> Network: ...
 
 
 class StartAioNode(Protocol):
@@ -74,9 +72,7 @@ class StartAioNode(Protocol):
 class StartAioNetwork(Protocol):
     """Type of the ``peerster_aio_network`` fixture, which takes the arguments of ``aio.Network.start``."""
 
-    async def __call__(
-        self, topology: str | Sequence[tuple[str, str]] | None = None, **options: Unpack[NetworkKeywords]
-    ) -> aio.Network: ...
+    async def __call__(self, topology: Topology | None = None, **options: Unpack[NetworkKeywords]) -> aio.Network: ...
 
 
 MAX_REPORT_LINES = 30
@@ -104,7 +100,7 @@ def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
             return _network_sections(target)
         # A node writes its output after it has responded to a call, but before it handles the next call.
         with suppress(PeersterError):
-            target._call(target._rpc.GetNode, GetNodeRequest(), _FLUSH_TIMEOUT_SECONDS)
+            target._call(target.rpc.GetNode, GetNodeRequest(), _FLUSH_TIMEOUT_SECONDS)
         return _process_sections(target, f"node {target.name}")
     except PeersterError as error:
         unavailable = (f"peerster {target.address}", f"no further diagnostics are available: {error}")

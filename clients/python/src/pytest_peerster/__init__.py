@@ -1,8 +1,8 @@
-"""pytest plugin that provides Peerster nodes and networks as fixtures.
+"""pytest plugin that provides Peerster nodes and networks as fixtures (docs/guides/test-suites.md).
 
-The fixtures stop everything that they started when the test ends. The report of a failed test includes the recent
-output of each node, the missing rumors, and a command that reproduces the run. The plugin adds the options
-``--peerster-program``, ``--peerster-engine`` and ``--peerster-seed``.
+The fixtures are session-scoped factories, so tests and fixtures of every scope can use them. A node or network stops
+together with the test, fixture or Hypothesis example that started it. The report of a failed test includes the recent
+output of each node, the missing rumors, and a command that reproduces the run.
 
 pytest loads this module in every project in which the package is installed, so the client and gRPC are imported only
 when a fixture is used.
@@ -10,138 +10,132 @@ when a fixture is used.
 
 from __future__ import annotations
 
-import os
-import random
-from collections.abc import Callable, Generator, Sequence
-from contextlib import ExitStack
+from collections.abc import Generator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
+from pytest_peerster._owners import Owners
+from pytest_peerster._runs import RUN_FIXTURE, parametrize_runs, replay_command, run_seed
+
 if TYPE_CHECKING:
-    from peerster import Network, Node, aio
     from peerster.testing import StartAioNetwork, StartAioNode, StartNetwork, StartNode
+    from pytest_peerster._factory import Factory
 
-    Resource = TypeVar("Resource", bound=Node | Network)
-
-_ENGINES = ("emulated", "local", "processes", "attached")
-_STARTED = pytest.StashKey["list[Node | Network]"]()
-_SEED = pytest.StashKey[int]()
-_SHARED_SEED = "peerster_seed"
-_DEFAULT_TIMEOUT_SECONDS = 60.0
-"""Default timeout of foreground waits, so that a test that waits for a missing message fails instead of hanging."""
+_OWNERS = pytest.StashKey[Owners]()
+_FACTORY = pytest.StashKey["Factory"]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Registers the command-line options."""
-    group = parser.getgroup("peerster", "gossip nodes and networks")
-    group.addoption(
-        "--peerster-program",
-        metavar="PATH",
-        help="path of the Peerster program (default: $PEERSTER_PROGRAM, or the program in the package)",
-    )
-    group.addoption(
-        "--peerster-engine",
-        choices=_ENGINES,
-        help="engine that runs networks (default: the network file's engine, or emulated)",
-    )
-    group.addoption(
-        "--peerster-seed",
-        type=int,
-        metavar="N",
-        help="seed for networks (default: the network file's seed, $PEERSTER_DEFAULT_SEED, or a random seed per run)",
-    )
+    add_options(parser)
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Chooses the seed for this run."""
-    shared = getattr(config, "workerinput", {}).get(_SHARED_SEED)
-    given = config.getoption("--peerster-seed") if shared is None else shared
-    config.stash[_SEED] = _choose_default_seed() if given is None else cast(int, given)
+    """Reads the options and chooses the base seed."""
+    config.stash[OPTIONS] = read_options(config)
+    config.stash[_OWNERS] = Owners()
 
 
-def _choose_default_seed() -> int:
-    text = os.environ.get("PEERSTER_DEFAULT_SEED")
-    if not text:
-        return random.SystemRandom().randrange(2**32)
-    if not text.isdecimal():
-        raise pytest.UsageError(f'invalid PEERSTER_DEFAULT_SEED value "{text}": must be an integer of at least 0')
-    return int(text)
+def pytest_unconfigure(config: pytest.Config) -> None:
+    """Stops the resources of an interrupted test, and the shared server."""
+    if _FACTORY in config.stash:
+        config.stash[_OWNERS].end_test()
+        config.stash[_FACTORY].servers.close()
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node: Any) -> None:
-    """Passes the run's seed to a pytest-xdist worker."""
-    node.workerinput[_SHARED_SEED] = node.config.stash[_SEED]
+    """Passes the base seed to a pytest-xdist worker."""
+    node.workerinput[SHARED_SEED] = node.config.stash[OPTIONS].seed
 
 
 def pytest_report_header(config: pytest.Config) -> str:
     """Adds the engine and the seed to the session header."""
-    return f"peerster: engine {config.getoption('--peerster-engine') or 'emulated'}, seed {config.stash[_SEED]}"
+    options = config.stash[OPTIONS]
+    return f"peerster: engine {options.engine or 'emulated'}, seed {options.seed}"
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    """Warns if repetitions did not explore different seeds."""
+    options = config.stash[OPTIONS]
+    is_repeated = options.runs > 1 or (config.pluginmanager.hasplugin("repeat") and config.getoption("count") > 1)
+    if options.is_seed_fixed and is_repeated:
+        terminalreporter.write_line(
+            f"peerster: warning: every run used seed {options.seed}; "
+            "remove --peerster-seed and PEERSTER_TEST_SEED to try different seeds",
+            yellow=True,
+        )
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> Generator[None, object, object]:
+    """Repeats the tests that use a network. This step runs last, so that the run is the last part of a test ID."""
+    result = yield
+    parametrize_runs(metafunc)
+    return result
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Makes the test the owner of new resources, and discards the server output of earlier tests."""
+    item.config.stash[_OWNERS].begin_test(item)
+    if _FACTORY in item.config.stash:
+        item.config.stash[_FACTORY].servers.clear_output()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(request: pytest.FixtureRequest) -> Generator[None, object, object]:
+    """Makes a fixture the owner of the resources that its setup starts."""
+    with request.config.stash[_OWNERS].fixture_setup(request):
+        return (yield)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
+    """Starts the server before a Hypothesis test, whose first example would otherwise exceed its deadline."""
+    if RUN_FIXTURE in pyfuncitem.fixturenames and getattr(pyfuncitem.obj, "is_hypothesis_test", False):
+        pyfuncitem.config.stash[_FACTORY].warm_up()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, object, object]:
+    """Stops the test's resources after the teardown of its fixtures, which may still use them."""
+    try:
+        return (yield)
+    finally:
+        item.config.stash[_OWNERS].end_test()
+
+
+@pytest.fixture(scope="session")
+def _peerster_run() -> None:
+    """Parametrized by ``--peerster-runs``, so that pytest sets up every dependent fixture again for each run."""
+
+
+@pytest.fixture(scope="session")
+def _peerster_factory(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Factory:
+    from pytest_peerster._factory import Factory
+
+    stash = pytestconfig.stash
+    return stash.setdefault(_FACTORY, Factory(stash[OPTIONS], stash[_OWNERS], tmp_path_factory))
 
 
 @pytest.fixture
-def peerster_seed(pytestconfig: pytest.Config) -> int:
-    """The seed that all tests in this run share. Set it with ``--peerster-seed``."""
-    return pytestconfig.stash[_SEED]
+def peerster_seed(request: pytest.FixtureRequest) -> int:
+    """The seed of this run of the test. Each repetition has a new seed unless ``--peerster-seed`` is set."""
+    seed = run_seed(request.node)
+    request.config.stash[_OWNERS].current().seeds.add(seed)
+    return seed
 
 
-@pytest.fixture
-def _peerster_track(request: pytest.FixtureRequest) -> Generator[Callable[[Resource], Resource], None, None]:
-    """Registers a node or a network for teardown and for failure reports."""
-    started = request.node.stash.setdefault(_STARTED, [])
-    with ExitStack() as stack:
-
-        def track(resource: Resource) -> Resource:
-            started.append(resource)
-            resource.default_timeout = _DEFAULT_TIMEOUT_SECONDS
-            stack.callback(resource.close)
-            return resource
-
-        yield track
-
-
-@pytest.fixture
-def _peerster_node_options(
-    pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory
-) -> Callable[..., dict[str, Any]]:
-    def options(*, flags: Sequence[str] = (), **overrides: Any) -> dict[str, Any]:
-        downloads = f"--downloads={tmp_path_factory.mktemp('peerster')}"
-        return {"program_path": pytestconfig.getoption("--peerster-program"), "flags": [downloads, *flags], **overrides}
-
-    return options
-
-
-@pytest.fixture
-def _peerster_network_options(
-    pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory
-) -> Callable[..., dict[str, Any]]:
-    def options(**given: Any) -> dict[str, Any]:
-        from peerster.testing import MAX_REPORT_LINES
-
-        # A network file's seed takes precedence over the random seed, but not over --peerster-seed.
-        seed = pytestconfig.getoption("--peerster-seed") if given.get("file") else pytestconfig.stash[_SEED]
-        return {
-            "engine": None if given.get("external") else pytestconfig.getoption("--peerster-engine"),
-            "seed": seed,
-            "max_output_lines": MAX_REPORT_LINES,
-            "directory": tmp_path_factory.mktemp("peerster"),
-            "program_path": pytestconfig.getoption("--peerster-program"),
-            **given,
-        }
-
-    return options
-
-
-@pytest.fixture
-def peerster_node(
-    _peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]
-) -> StartNode:
+@pytest.fixture(scope="session")
+def peerster_node(_peerster_factory: Factory) -> StartNode:
     """A function that starts a node. It takes the arguments of ``Node.start``.
 
-    The node stops when the test ends. Downloads go to a temporary directory, and watches time out after 60 seconds by
-    default.
+    The node stops at the end of the test, fixture or Hypothesis example that started it. Downloads go to a temporary
+    directory, and watches time out after 60 seconds by default.
 
     Example:
         def test_gossip(peerster_node):
@@ -149,22 +143,16 @@ def peerster_node(
             bob = peerster_node("bob", peers=[alice])
             bob.await_message(alice.send("hello"))
     """
-    from peerster import Node
-
-    def start(name: str | None = None, **options: Any) -> Node:
-        return _peerster_track(Node.start(name, **_peerster_node_options(**options)))
-
-    return start
+    return _peerster_factory.start_node
 
 
-@pytest.fixture
-def peerster_network(
-    _peerster_track: Callable[[Network], Network], _peerster_network_options: Callable[..., dict[str, Any]]
-) -> StartNetwork:
-    """A function that starts a network. It takes the arguments of ``Network.start``.
+@pytest.fixture(scope="session")
+def peerster_network(_peerster_factory: Factory, _peerster_run: None) -> StartNetwork:
+    """A function that starts a network on the server of this test process. It takes the arguments of ``Network.start``.
 
-    The network stops when the test ends. The engine and the seed default to ``--peerster-engine`` and
-    ``--peerster-seed``, and watches time out after 60 seconds by default.
+    The network is deleted when it is closed, or at the end of the test, fixture or Hypothesis example that started it.
+    The engine defaults to ``--peerster-engine``, the seed defaults to ``peerster_seed``, and watches time out after 60
+    seconds by default.
 
     Example:
         def test_ring(peerster_network):
@@ -172,52 +160,27 @@ def peerster_network(
             network["n1"].send("hello")
             network.await_converged()
     """
-    from peerster import Network
-
-    def start(topology: str | Sequence[tuple[str, str]] | None = None, **options: Any) -> Network:
-        return _peerster_track(Network.start(topology=topology, **_peerster_network_options(**options)))
-
-    return start
+    return _peerster_factory.start_network
 
 
-@pytest.fixture
-def peerster_aio_node(
-    _peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]
-) -> StartAioNode:
+@pytest.fixture(scope="session")
+def peerster_aio_node(_peerster_factory: Factory) -> StartAioNode:
     """The asyncio version of ``peerster_node``. It works with any event loop runner.
 
     Example:
         node = await peerster_aio_node("alice")
     """
-    from peerster import Node, aio
-
-    async def start(name: str | None = None, **options: Any) -> aio.Node:
-        node = await aio.Node.start(name, **_peerster_node_options(**options))
-        _peerster_track(Node(node.address, process=node.process))  # Teardown runs after the event loop has closed.
-        node.default_timeout = _DEFAULT_TIMEOUT_SECONDS
-        return node
-
-    return start
+    return _peerster_factory.start_aio_node
 
 
-@pytest.fixture
-def peerster_aio_network(
-    _peerster_track: Callable[[Network], Network], _peerster_network_options: Callable[..., dict[str, Any]]
-) -> StartAioNetwork:
+@pytest.fixture(scope="session")
+def peerster_aio_network(_peerster_factory: Factory, _peerster_run: None) -> StartAioNetwork:
     """The asyncio version of ``peerster_network``. It works with any event loop runner.
 
     Example:
         network = await peerster_aio_network("ring", nodes=10)
     """
-    from peerster import Network, aio
-
-    async def start(topology: str | Sequence[tuple[str, str]] | None = None, **options: Any) -> aio.Network:
-        network = await aio.Network.start(topology=topology, **_peerster_network_options(**options))
-        _peerster_track(Network(network.address, network.name, process=network.process)).seed = network.seed
-        network.default_timeout = _DEFAULT_TIMEOUT_SECONDS
-        return network
-
-    return start
+    return _peerster_factory.start_aio_network
 
 
 @pytest.hookimpl(wrapper=True)
@@ -225,15 +188,15 @@ def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Adds diagnostics to the report of a failed test."""
-    if call.excinfo is not None and _STARTED in item.stash and not item.config.getoption("fulltrace"):
+    owners = item.config.stash[_OWNERS].of_test(item)
+    is_relevant = "_peerster_factory" in getattr(item, "fixturenames", ()) or any(each.resources for each in owners)
+    if call.excinfo is not None and is_relevant and not item.config.getoption("fulltrace"):
         _trim_traceback(call.excinfo.value)
     report = yield
-    if report.when != "teardown" and report.failed and _STARTED in item.stash:
-        from peerster.testing import describe_failure
-
-        for resource in item.stash[_STARTED]:
-            report.sections.extend(describe_failure(resource))
-        report.sections.append(("peerster, command to reproduce", _rerun_command(item)))
+    if report.failed and is_relevant:
+        report.sections.extend(section for owner in owners for section in owner.describe())
+        seeds = {seed for owner in owners for seed in owner.seeds}
+        report.sections.append(("peerster, command to reproduce", replay_command(item, seeds)))
     return report
 
 
@@ -247,12 +210,3 @@ def _trim_traceback(error: BaseException) -> None:
         if not packages.isdisjoint(Path(entry.tb_next.tb_frame.f_code.co_filename).parents):
             entry.tb_next = None
         entry = entry.tb_next
-
-
-def _rerun_command(item: pytest.Item) -> str:
-    """Returns the command that reruns a test, with the seed that the test's networks actually used."""
-    seeds = {getattr(resource, "seed", None) for resource in item.stash[_STARTED]} - {None}
-    seed = seeds.pop() if len(seeds) == 1 else item.config.stash[_SEED]
-    engine = item.config.getoption("--peerster-engine")
-    engine_option = f" --peerster-engine {engine}" if engine else ""
-    return f"pytest '{item.nodeid}'{engine_option} --peerster-seed {seed}"

@@ -9,7 +9,7 @@ Example:
 from peerster.aio.download import Download
 from peerster.aio.event_loop import Application, EventLoop, Timer
 from peerster.aio.events import EventStream
-from peerster.aio.grading import grade
+from peerster.aio.grading import check_delivery, grade, send_from_all
 from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.aio.search import Search
@@ -27,6 +27,8 @@ __all__ = [
     "Search",
     "Timer",
     "Watch",
+    "check_delivery",
     "grade",
+    "send_from_all",
     "sweep",
 ]

@@ -7,12 +7,12 @@ are integer nanoseconds.
 
 from __future__ import annotations
 
-import time
 from collections import deque
 from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
+from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
 from peerster._resume import Backoff
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, Stream
@@ -77,7 +77,7 @@ class NetworkSource:
         )
         request.deadline.FromNanoseconds(deadline)
         timeout = CALL_TIMEOUT_SECONDS if deadline == PAST else None
-        return await self._network._call(self._network._rpc.PollEventLoop, request, timeout)
+        return await self._network._call(self._network.rpc.PollEventLoop, request, timeout)
 
 
 class NodeSource:
@@ -91,7 +91,7 @@ class NodeSource:
 
     def __init__(self, node: Node) -> None:
         self._node = node
-        self._created_at = time.monotonic_ns()
+        self._created_at = monotonic_ns()
         self._streams: list[Stream[Any]] = []
         self._lifecycle: deque[npb.ApplicationEvent] = deque()
         self._events: deque[npb.ApplicationEvent] = deque()
@@ -108,7 +108,7 @@ class NodeSource:
         return {self._node.name: self._node}
 
     async def time(self) -> int:
-        return time.monotonic_ns() - self._created_at
+        return monotonic_ns() - self._created_at
 
     async def poll(self, nodes: Collection[str], deadline: int) -> tuple[int, npb.ApplicationEvent | None]:
         end = Deadline((deadline - await self.time()) / SECOND_NS)
@@ -167,9 +167,9 @@ class NodeSource:
         has_membership = (await node.info()).membership is not None
         try:
             if has_membership:
-                await self._subscribe(Stream.open(node._rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
+                await self._subscribe(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
             request = pb.WatchRumorsRequest(from_beginning=True)
-            await self._subscribe(Stream.open(node._rpc.WatchRumors, request, node._metadata))
+            await self._subscribe(Stream.open(node.rpc.WatchRumors, request, node._metadata))
         except BaseException:
             await self.close()
             raise

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import threading
+import time
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, cast
 
@@ -20,10 +21,13 @@ if TYPE_CHECKING:
     from peerster.v1alpha.network_pb2_grpc import NetworkServiceAsyncStub
 
 from peerster._channel_options import OPTIONS, TLS_OPTIONS
+from peerster._clock import monotonic_ns
 from peerster._credentials import Credentials
 from peerster.errors import client_closed
 from peerster.v1.node_pb2_grpc import NodeServiceStub
 from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
+
+_MAX_CLOCK_OFFSET_SECONDS = 60
 
 Channel = grpc.aio.Channel
 sleep = asyncio.sleep
@@ -81,6 +85,28 @@ async def unary_result(call: Awaitable[Out]) -> Out:
     return _result(pending)
 
 
+async def call_without_deadline(
+    method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
+) -> Out:
+    """Makes a unary call that has no gRPC deadline. Cancels it and raises TimeoutError after ``timeout`` seconds."""
+    _require_running_clock()
+    try:
+        return await asyncio.wait_for(unary_result(method(request, metadata=metadata)), timeout)
+    except asyncio.TimeoutError:  # A different class than TimeoutError in Python 3.10.
+        raise TimeoutError from None
+
+
+def _require_running_clock() -> None:
+    """Raises RuntimeError if freezegun has replaced the clock of the event loop, on which all timeouts depend."""
+    if inspect.isbuiltin(time.monotonic):
+        return
+    if abs(asyncio.get_running_loop().time() - monotonic_ns() / 1e9) > _MAX_CLOCK_OFFSET_SECONDS:
+        raise RuntimeError(
+            "the clock of the asyncio event loop is faked, so timeouts cannot expire: "
+            "use freeze_time(..., real_asyncio=True)"
+        )
+
+
 class ResponseStream(Protocol[Out_co]):
     """A server-streaming call."""
 
@@ -105,6 +131,7 @@ class StreamReader(Generic[Out]):
 
     async def next(self, timeout: float | None) -> Out:
         """Returns the next response. Raises TimeoutError after ``timeout`` seconds."""
+        _require_running_clock()
         pending = self.start()
         done, _ = await asyncio.wait({pending}, timeout=timeout)
         if not done:
@@ -118,6 +145,7 @@ class StreamReader(Generic[Out]):
 
 async def wait_for_any(readers: Iterable[StreamReader[Any]], timeout: float | None) -> None:
     """Waits until a reader has a response or an error, or for ``timeout`` seconds."""
+    _require_running_clock()
     await asyncio.wait([reader.start() for reader in readers], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
 
 

@@ -4,7 +4,7 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 
 - A started node (``Node.start``) owns a child process. ``kill`` and ``restart`` act on that process.
 - A network node (``network["n1"]``) is reached through its network's server, which implements the lifecycle methods.
-- A connected node (``Node(address)``) was started elsewhere and cannot be killed, restarted or paused.
+- A connected node (``Node(address)``) was started elsewhere and cannot be killed or restarted.
 """
 
 from __future__ import annotations
@@ -62,10 +62,10 @@ class Node:
     Attributes:
         address: Address of the gRPC server that serves this node's API. See also ``gossip_address``.
         process: The node's process if ``Node.start`` started it, otherwise None.
-        default_timeout: Timeout for foreground waits on a watch that has no timeout of its own. See ``watch``.
+        rpc: The generated NodeService stub. Its calls need their own metadata for a token or a node of a network.
     """
 
-    default_timeout: Seconds | None = None
+    _default_timeout: Seconds | None = None
 
     def __init__(
         self,
@@ -106,7 +106,8 @@ class Node:
         self._owns_channel = True
         self._owner = threading.current_thread()
         self._closed = False
-        self._rpc = node_stub(self._channel)
+        self.rpc = node_stub(self._channel)
+        self._network_rpc = network_stub(self._channel)
 
     @classmethod
     async def start(
@@ -225,7 +226,7 @@ class Node:
 
     async def info(self) -> models.NodeInfo:
         """Returns the node's identity, settings and counters."""
-        info = convert(models.NodeInfo, (await self._call(self._rpc.GetNode, pb.GetNodeRequest())).node)
+        info = convert(models.NodeInfo, (await self._call(self.rpc.GetNode, pb.GetNodeRequest())).node)
         self._name, self._gossip_address = info.name, info.gossip_address
         return info
 
@@ -250,7 +251,6 @@ class Node:
             request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
             timeout: Maximum time to wait while the node's backlog is full, and then for ``min_replicas``, in seconds.
-                Applies only if ``min_replicas`` is greater than 1. Other calls wait for at most 30 seconds.
 
         Returns:
             The origin and ID of the message.
@@ -270,11 +270,10 @@ class Node:
             request.text = text
         else:
             request.data = to.binary_payload(text)
-        if 0 <= min_replicas <= 1:
-            return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request))
         request.min_replicas = min_replicas
         request.timeout.CopyFrom(to.duration(timeout))
-        return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request, timeout=None))
+        response = await self._call(self.rpc.SendMessage, request, _send_call_timeout(request))
+        return convert(models.SentMessage, response)
 
     async def send_batch(
         self,
@@ -294,7 +293,6 @@ class Node:
             request_id: Idempotency key. A retry with the same ID and messages returns the original result.
             min_replicas: Number of nodes, including this node, that must store all rumors before the call returns.
             timeout: Maximum time to wait while the node's backlog is full, and then for ``min_replicas``, in seconds.
-                Applies only if ``min_replicas`` is greater than 1. Other calls wait for at most 30 seconds.
 
         Returns:
             The origin and the range of IDs. To wait for the whole batch, pass its ``last`` to ``await_message``.
@@ -314,11 +312,10 @@ class Node:
                 request.data.append(to.binary_payload(payload))
         if request.texts and request.data:
             raise TypeError("a batch cannot mix strings and bytes; send them in separate batches")
-        if 0 <= min_replicas <= 1:
-            return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request))
         request.min_replicas = min_replicas
         request.timeout.CopyFrom(to.duration(timeout))
-        return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request, timeout=None))
+        response = await self._call(self.rpc.BatchSendMessages, request, _send_call_timeout(request))
+        return convert(models.SentBatch, response)
 
     async def messages(
         self,
@@ -337,7 +334,7 @@ class Node:
             topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
         """
         request = pb.ListMessagesRequest(page_size=1_000, filter=to.message_filter(origin, kind, conversation, topic))
-        responses = pages(self._rpc.ListMessages, request, self._metadata)
+        responses = pages(self.rpc.ListMessages, request, self._metadata)
         return [convert(models.Message, message) async for page in responses for message in page.messages]
 
     async def watch(
@@ -370,7 +367,7 @@ class Node:
             conversation: Includes only private messages to or from this node.
             topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
             timeout: Maximum time to wait for each message, in seconds. A foreground wait measures network time, and
-                defaults to ``default_timeout`` or else to 60 seconds on an emulated network. A background reader, or
+                defaults to 60 seconds on an emulated network and with the pytest fixtures. A background reader, or
                 any reader while the node is down, measures real time.
             advance_time: True makes every read a foreground wait, and False makes every read a background read. If
                 None, a background reader raises TIMED_OUT after about 20 seconds in which a message is on its way but
@@ -386,8 +383,8 @@ class Node:
                 assert (await anext(watch)).text == "hello"
         """
         state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
-        options = WaitOptions(timeout, self.default_timeout, advance_time, self._owner)
-        return await Watch(self._name or self.address, self._rpc, self._metadata, state, options)._open()
+        options = WaitOptions(timeout, self._default_timeout, advance_time, self._owner)
+        return await Watch(self._name or self.address, self.rpc, self._metadata, state, options)._open()
 
     async def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
@@ -404,7 +401,7 @@ class Node:
         """
         entry = pb.VersionVectorEntry(origin=sent.origin, epoch=sent.epoch, last_id=sent.id)
         request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.duration(timeout))
-        await self._call(self._rpc.AwaitRumors, request, timeout=None)
+        await self._call(self.rpc.AwaitRumors, request, timeout=None)
 
     async def await_rumors(self, version_vector: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
         """Waits until the node has every rumor in a version vector. An emulated network runs during the wait.
@@ -419,14 +416,15 @@ class Node:
 
         Raises:
             PeersterError: TIMED_OUT if rumors are still missing. The message lists their origins and IDs.
+            ValueError: ``version_vector`` is empty.
         """
         request = pb.AwaitRumorsRequest(version_vector=to.version_vector(version_vector), timeout=to.duration(timeout))
-        response = await self._call(self._rpc.AwaitRumors, request, timeout=None)
+        response = await self._call(self.rpc.AwaitRumors, request, timeout=None)
         return _responses.version_vector(response.version_vector)
 
     async def version_vector(self) -> dict[str, int]:
         """Returns, for each origin, the highest ID up to which the node has every rumor."""
-        response = await self._call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest())
+        response = await self._call(self.rpc.GetVersionVector, pb.GetVersionVectorRequest())
         return _responses.version_vector(response.version_vector)
 
     async def events(self, *kinds: EventKind | str, timeout: Seconds | None = None) -> EventStream[models.TraceEvent]:
@@ -437,7 +435,7 @@ class Node:
             timeout: Maximum real time to wait for each event, in seconds. By default, there is no limit.
         """
         request = pb.WatchEventsRequest(kinds=to.event_kinds(kinds))
-        responses = Stream.open(self._rpc.WatchEvents, request, self._metadata, timeout)
+        responses = Stream.open(self.rpc.WatchEvents, request, self._metadata, timeout)
         await responses.first()
         return EventStream(responses, _responses.trace_events)
 
@@ -457,7 +455,7 @@ class Node:
                 peer table is full.
         """
         request = pb.AddPeerRequest(address=await _peer_address(peer))
-        return convert(models.Peer, (await self._call(self._rpc.AddPeer, request)).peer)
+        return convert(models.Peer, (await self._call(self.rpc.AddPeer, request)).peer)
 
     async def remove_peer(self, peer: Node | models.Peer | str) -> None:
         """Removes a peer, if present. The node rediscovers the peer if the peer sends another packet.
@@ -471,11 +469,11 @@ class Node:
             PeersterError: INVALID_ADDRESS if the address is malformed.
         """
         address = peer.address if isinstance(peer, models.Peer) else await _peer_address(peer)
-        await self._call(self._rpc.RemovePeer, pb.RemovePeerRequest(address=address))
+        await self._call(self.rpc.RemovePeer, pb.RemovePeerRequest(address=address))
 
     async def peers(self) -> list[models.Peer]:
         """Returns the node's peers, with configured peers first."""
-        responses = pages(self._rpc.ListPeers, pb.ListPeersRequest(), self._metadata)
+        responses = pages(self.rpc.ListPeers, pb.ListPeersRequest(), self._metadata)
         return [convert(models.Peer, peer) async for page in responses for peer in page.peers]
 
     async def members(
@@ -494,7 +492,7 @@ class Node:
             workers = await node.members(state="alive", tags={"role": "worker"})
         """
         request = pb.ListMembersRequest(page_size=_MEMBER_PAGE_SIZE, filter=to.member_filter(state, tags))
-        responses = pages(self._rpc.ListMembers, request, self._metadata)
+        responses = pages(self.rpc.ListMembers, request, self._metadata)
         return [convert(models.Member, member) async for page in responses for member in page.members]
 
     async def watch_members(self, *, timeout: Seconds | None = None, advance_time: bool | None = None) -> MemberWatch:
@@ -517,8 +515,8 @@ class Node:
                 await other.shutdown()
                 change = await anext(watch)
         """
-        options = WaitOptions(timeout, self.default_timeout, advance_time, self._owner)
-        return await MemberWatch(self._name or self.address, self._rpc, self._metadata, options)._open()
+        options = WaitOptions(timeout, self._default_timeout, advance_time, self._owner)
+        return await MemberWatch(self._name or self.address, self.rpc, self._metadata, options)._open()
 
     async def join(self, *seeds: Node | str, timeout: Seconds | None = None) -> list[str]:
         """Joins the node to a cluster through any of its members, and waits until one of them has responded.
@@ -537,7 +535,7 @@ class Node:
         """
         addresses = [await _peer_address(seed) for seed in seeds]
         request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.duration(timeout))
-        return list((await self._call(self._rpc.Join, request, timeout=None)).reached_addresses)
+        return list((await self._call(self.rpc.Join, request, timeout=None)).reached_addresses)
 
     async def update_tags(
         self, tags: Mapping[str, str] | None = None, *, remove: str | Iterable[str] = ()
@@ -559,7 +557,7 @@ class Node:
             await node.update_tags({"role": "worker"}, remove="draining")
         """
         request = pb.UpdateTagsRequest(tags=tags, remove_keys=[remove] if isinstance(remove, str) else remove)
-        return dict((await self._call(self._rpc.UpdateTags, request)).tags)
+        return dict((await self._call(self.rpc.UpdateTags, request)).tags)
 
     async def force_leave(self, name: str) -> None:
         """Retires a failed member: all members report it as left and stop dialing its address.
@@ -573,11 +571,11 @@ class Node:
             PeersterError: INVALID_STATE if the member is alive or the node runs without membership; UNKNOWN_NODE if
                 the node has no member with that name; INVALID_REQUEST if the name is malformed.
         """
-        await self._call(self._rpc.ForceLeave, pb.ForceLeaveRequest(name=name))
+        await self._call(self.rpc.ForceLeave, pb.ForceLeaveRequest(name=name))
 
     async def routes(self) -> list[models.Route]:
         """Returns the routing table. The node learns routes from incoming packets and from route discovery."""
-        responses = pages(self._rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata)
+        responses = pages(self.rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata)
         return [convert(models.Route, route) async for page in responses for route in page.routes]
 
     async def share(self, content: Content, name: str = "") -> models.File:
@@ -593,7 +591,7 @@ class Node:
             PeersterError: INVALID_FILE if the file is empty or larger than 1 GiB.
         """
         with open_content(content, name) as (base_name, source):
-            response = await upload(self._rpc.ShareFile, upload_requests(base_name, source), self._metadata)
+            response = await upload(self.rpc.ShareFile, upload_requests(base_name, source), self._metadata)
         return convert(models.File, response.file)
 
     async def share_path(self, path: str | Path) -> models.File:
@@ -606,14 +604,14 @@ class Node:
             PeersterError: The file does not exist or cannot be read.
         """
         request = pb.ShareFileRequest(path=str(path))
-        return convert(models.File, (await upload(self._rpc.ShareFile, iter([request]), self._metadata)).file)
+        return convert(models.File, (await upload(self.rpc.ShareFile, iter([request]), self._metadata)).file)
 
     async def files(self) -> list[models.File]:
         """Returns the node's shared and downloaded files, including incomplete downloads."""
-        responses = pages(self._rpc.ListFiles, pb.ListFilesRequest(), self._metadata)
+        responses = pages(self.rpc.ListFiles, pb.ListFilesRequest(), self._metadata)
         return [convert(models.File, file) async for page in responses for file in page.files]
 
-    async def read(self, metahash: str) -> AsyncIterator[bytes]:
+    async def read_file(self, metahash: str) -> AsyncIterator[bytes]:
         """Yields the contents of a file that the node has, in order.
 
         Args:
@@ -622,7 +620,7 @@ class Node:
         Raises:
             PeersterError: The node does not have the file, or chunks are missing.
         """
-        async for response in Stream.open(self._rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata):
+        async for response in Stream.open(self.rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata):
             yield response.data
 
     async def search(self, *keywords: str, budget: int = 0) -> Search:
@@ -639,7 +637,7 @@ class Node:
         Raises:
             PeersterError: No keyword is given, too many searches are active, or the node is in simple mode.
         """
-        return await Search._open(self._rpc, self._metadata, pb.SearchFilesRequest(keywords=keywords, budget=budget))
+        return await Search._open(self.rpc, self._metadata, pb.SearchFilesRequest(keywords=keywords, budget=budget))
 
     async def download(self, metahash: str, name: str, *, sources: to.Nodes = ()) -> Download:
         """Starts downloading a file into the node's downloads directory.
@@ -656,7 +654,7 @@ class Node:
             PeersterError: NO_SOURCE if no node is known to have the file.
         """
         request = pb.DownloadFileRequest(metahash=metahash, name=name, sources=to.names(sources))
-        return await Download._open(self._rpc, self._metadata, request)
+        return await Download._open(self.rpc, self._metadata, request)
 
     async def cancel_download(self, metahash: str) -> None:
         """Cancels a download. The node keeps the chunks that it has received.
@@ -667,7 +665,7 @@ class Node:
         Raises:
             PeersterError: The node has no such download.
         """
-        await self._call(self._rpc.CancelDownload, pb.CancelDownloadRequest(metahash=metahash))
+        await self._call(self.rpc.CancelDownload, pb.CancelDownloadRequest(metahash=metahash))
 
     async def delete_file(self, metahash: str, *, name: str = "") -> None:
         """Deletes a file from the node, cancels its download, and frees the chunks that no other file uses.
@@ -681,19 +679,24 @@ class Node:
         Raises:
             PeersterError: The node has no such file.
         """
-        await self._call(self._rpc.DeleteFile, pb.DeleteFileRequest(metahash=metahash, name=name))
+        await self._call(self.rpc.DeleteFile, pb.DeleteFileRequest(metahash=metahash, name=name))
 
     async def kill(self) -> None:
-        """Stops the node abruptly, like a crash. A started process receives SIGKILL. Has no effect if the node is down.
+        """Stops the node abruptly, like a crash. A started process receives SIGKILL.
 
         Raises:
-            PeersterError: UNSUPPORTED if the node is neither part of a network nor started by ``Node.start``.
+            PeersterError: INVALID_STATE if the node is already down; UNSUPPORTED if the node is neither part of a
+                network nor started by ``Node.start``.
         """
         if self._network_name is not None:
             request = npb.CrashNodesRequest(network=self._network_name, nodes=to.nodes(self))
-            await self._call(network_stub(self._channel).CrashNodes, request)
-        else:
-            await run_blocking(self._require_process("kill").kill)
+            await self._call(self._network_rpc.CrashNodes, request)
+            return
+        process = self._require_process("kill")
+        if not process.is_running:
+            message = f"cannot kill {self!r}: the node is already down; call restart() first"
+            raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
+        await run_blocking(process.kill)
 
     async def restart(self, *, keep_memory: bool = False) -> None:
         """Restarts the node and waits until it is ready. A node that is still running is killed first.
@@ -711,7 +714,7 @@ class Node:
         """
         if self._network_name is not None:
             request = to.restart(self._network_name, to.nodes(self), keep_memory)
-            for node in (await self._call(network_stub(self._channel).RestartNodes, request)).nodes:
+            for node in (await self._call(self._network_rpc.RestartNodes, request)).nodes:
                 self._gossip_address = node.gossip_address
             return
         process = self._require_process("restart")
@@ -724,24 +727,6 @@ class Node:
         await wait_until_ready(process)
         await self._wait_until_connected()
 
-    async def pause(self) -> None:
-        """Suspends a network node. The node handles no packets or timers until ``resume`` is called.
-
-        Raises:
-            PeersterError: UNSUPPORTED if the node is not part of a network; INVALID_STATE if the node is down.
-        """
-        request = npb.PauseNodesRequest(network=self._require_network("pause"), nodes=to.nodes(self))
-        await self._call(network_stub(self._channel).PauseNodes, request)
-
-    async def resume(self) -> None:
-        """Resumes a paused network node.
-
-        Raises:
-            PeersterError: UNSUPPORTED if the node is not part of a network; INVALID_STATE if the node is down.
-        """
-        request = npb.ResumeNodesRequest(network=self._require_network("resume"), nodes=to.nodes(self))
-        await self._call(network_stub(self._channel).ResumeNodes, request)
-
     async def shutdown(self) -> None:
         """Stops the node gracefully, as SIGTERM does, and waits until it has handed over its messages.
 
@@ -750,7 +735,7 @@ class Node:
         Raises:
             PeersterError: With reason HANDOVER_FAILED if messages may be lost.
         """
-        await self._call(self._rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
+        await self._call(self.rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
 
     async def _wait_until_connected(self) -> None:
         """Waits out the channel's reconnect backoff, during which calls fail even though the node is ready."""
@@ -777,15 +762,15 @@ class Node:
             )
         return self.process
 
-    def _require_network(self, action: str) -> str:
-        if self._network_name is None:
-            raise _unsupported(f"cannot {action} {self!r}: the node must be part of a network")
-        return self._network_name
-
     async def _call(
         self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
     ) -> Out:
         return await call(method, request, self._metadata, timeout)
+
+
+def _send_call_timeout(request: pb.SendMessageRequest | pb.BatchSendMessagesRequest) -> float | None:
+    """Returns the real-time limit of a send. A wait for replicas has none, because it can run in virtual time."""
+    return None if request.min_replicas > 1 else request.timeout.ToSeconds() + CALL_TIMEOUT_SECONDS
 
 
 async def _peer_address(peer: Node | str) -> str:

@@ -7,9 +7,12 @@ from collections.abc import Iterator, Iterator
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 from urllib.parse import quote
 
+import grpc
+
+from peerster._clock import is_wall_clock_faked
 from peerster._deadline import Deadline
 from peerster._requests import Seconds
-from peerster.sync._grpc import ResponseStream, StreamReader, unary_result
+from peerster.sync._grpc import ResponseStream, StreamReader, call_without_deadline, unary_result
 from peerster.errors import PeersterError, describe_timeout, timed_out, translate_errors
 
 if TYPE_CHECKING:
@@ -37,8 +40,14 @@ def call(
     timeout: float | None = CALL_TIMEOUT_SECONDS,
 ) -> Out:
     """Makes a unary call. ``timeout`` is in seconds."""
-    with translate_errors(describe_timeout(type(request).__name__.removesuffix("Request"), timeout)):
-        return unary_result(method(request, timeout=timeout, metadata=metadata))
+    timeout_message = describe_timeout(type(request).__name__.removesuffix("Request"), timeout)
+    with translate_errors(timeout_message):
+        if not is_wall_clock_faked():
+            return unary_result(method(request, timeout=timeout, metadata=metadata))
+        try:
+            return call_without_deadline(method, request, metadata, timeout)
+        except TimeoutError:
+            raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, timeout_message) from None
 
 
 class _ListRequest(Protocol):

@@ -8,12 +8,12 @@ are integer nanoseconds.
 
 from __future__ import annotations
 
-import time
 from collections import deque
 from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
+from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
 from peerster._resume import Backoff
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, Stream
@@ -78,7 +78,7 @@ class NetworkSource:
         )
         request.deadline.FromNanoseconds(deadline)
         timeout = CALL_TIMEOUT_SECONDS if deadline == PAST else None
-        return self._network._call(self._network._rpc.PollEventLoop, request, timeout)
+        return self._network._call(self._network.rpc.PollEventLoop, request, timeout)
 
 
 class NodeSource:
@@ -92,7 +92,7 @@ class NodeSource:
 
     def __init__(self, node: Node) -> None:
         self._node = node
-        self._created_at = time.monotonic_ns()
+        self._created_at = monotonic_ns()
         self._streams: list[Stream[Any]] = []
         self._lifecycle: deque[npb.ApplicationEvent] = deque()
         self._events: deque[npb.ApplicationEvent] = deque()
@@ -109,7 +109,7 @@ class NodeSource:
         return {self._node.name: self._node}
 
     def time(self) -> int:
-        return time.monotonic_ns() - self._created_at
+        return monotonic_ns() - self._created_at
 
     def poll(self, nodes: Collection[str], deadline: int) -> tuple[int, npb.ApplicationEvent | None]:
         end = Deadline((deadline - self.time()) / SECOND_NS)
@@ -168,9 +168,9 @@ class NodeSource:
         has_membership = (node.info()).membership is not None
         try:
             if has_membership:
-                self._subscribe(Stream.open(node._rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
+                self._subscribe(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
             request = pb.WatchRumorsRequest(from_beginning=True)
-            self._subscribe(Stream.open(node._rpc.WatchRumors, request, node._metadata))
+            self._subscribe(Stream.open(node.rpc.WatchRumors, request, node._metadata))
         except BaseException:
             self.close()
             raise

@@ -74,6 +74,21 @@ def unary_result(result: Out) -> Out:
     return result
 
 
+def call_without_deadline(
+    method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
+) -> Out:
+    """Makes a unary call that has no gRPC deadline. Cancels it and raises TimeoutError after ``timeout`` seconds."""
+    pending = method.future(request, metadata=metadata)
+    done = threading.Event()
+    pending.add_done_callback(lambda _: done.set())
+    try:
+        if not done.wait(timeout):
+            raise TimeoutError
+        return pending.result()
+    finally:
+        pending.cancel()
+
+
 class ResponseStream(Protocol[Out_co]):
     """A server-streaming call."""
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import heapq
 import itertools
-import time
 import warnings
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -26,6 +25,7 @@ from typing import Any, TypeVar, overload
 import grpc
 
 from peerster import _requests as to
+from peerster._clock import monotonic_ns
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
 from peerster.sync._event_sources import PAST, SECOND_NS, NetworkSource, NodeSource
@@ -188,7 +188,7 @@ class EventLoop:
         self._new_timers: list[Timer] = []  # Created between runs. Their due times are still relative.
         self._timer_order = itertools.count()
         self._polled_time = 0
-        self._polled_at = time.monotonic_ns()
+        self._polled_at = monotonic_ns()
         self._is_running = False
         self._is_closed = False
 
@@ -437,14 +437,14 @@ class EventLoop:
         return event
 
     def _set_time(self, now: int) -> None:
-        self._polled_time, self._polled_at = max(self._polled_time, now), time.monotonic_ns()
+        self._polled_time, self._polled_at = max(self._polled_time, now), monotonic_ns()
         while self._new_timers:
             timer = self._new_timers.pop()
             timer._due += self._polled_time
             heapq.heappush(self._timers, timer)
 
     def _clock(self) -> int:
-        return self._polled_time + (0 if self._source.is_virtual else time.monotonic_ns() - self._polled_at)
+        return self._polled_time + (0 if self._source.is_virtual else monotonic_ns() - self._polled_at)
 
     def _seed_note(self) -> str:
         return "" if self._source.seed is None else f" (seed {self._source.seed})"

@@ -3,12 +3,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Callable
+from collections import Counter
+from collections.abc import Iterable, Callable, Iterable
 from typing import TYPE_CHECKING
 
 from peerster._creation import NetworkOptions
 from peerster.sync.network import Network
-from peerster.enums import Outcome
+from peerster.sync.node import Node
+from peerster.enums import MessageKind, NodeState, Outcome
 from peerster.errors import PeersterError
 from peerster.models import RunResult
 
@@ -34,9 +36,9 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
 
     Example:
         def scenario(network):
-            texts = network.send_from_all()
+            texts = send_from_all(network)
             network.await_converged()
-            for failure in network.check_delivery(texts):
+            for failure in check_delivery(network, texts):
                 yield failure
 
         result = grade(scenario, topology="ring", nodes=10, external="students/ann")
@@ -50,6 +52,39 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
             raise
         # The submission may be correct if the server could not identify its node or the machine was overloaded.
         return RunResult(Outcome.INVALID if "unclear" in error.metadata else Outcome.FAIL, [error.message])
+
+
+def send_from_all(network: Network) -> list[str]:
+    """Publishes the rumor ``"from NAME"`` on every running node of a network and returns the texts."""
+    texts = []
+    for node in _running_nodes(network):
+        texts.append(f"from {node.name}")
+        node.send(texts[-1])
+    return texts
+
+
+def check_delivery(network: Network, texts: Iterable[str]) -> list[str]:
+    """Checks that every running node has each expected rumor exactly once and has no other rumors.
+
+    Args:
+        network: The network to check.
+        texts: Payloads of the expected rumors, for example the result of ``send_from_all``.
+
+    Returns:
+        A description of each discrepancy. The list is empty if the check passes.
+    """
+    expected, failures = Counter(texts), []
+    for node in _running_nodes(network):
+        messages = node.messages(kind=MessageKind.RUMOR)
+        actual = Counter(message.text for message in messages if message.gap is None)
+        for problem, rumors in ("is missing rumors", expected - actual), ("has extra rumors", actual - expected):
+            if rumors:
+                failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")
+    return failures
+
+
+def _running_nodes(network: Network) -> list[Node]:
+    return [network[status.name] for status in network.node_statuses() if status.state is NodeState.UP]
 
 
 def _collect_failures(scenario: Scenario, network: Network) -> list[str]:

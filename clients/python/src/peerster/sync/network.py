@@ -2,17 +2,17 @@
 """Client for a network of gossip nodes on any engine.
 
 A ``Network`` caches the names and gossip addresses of its nodes, because properties, ``len`` and iteration cannot make
-RPCs under asyncio. The cache is loaded when the network is created and updated by every method that lists, adds,
+RPCs under asyncio. The cache is loaded when the network is opened and updated by every method that lists, adds,
 removes or restarts nodes. The synchronous client also reloads it whenever ``nodes`` is read.
 """
 
 from __future__ import annotations
 
+import copy
+import inspect
 import os
-import threading
 import warnings
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
@@ -21,26 +21,22 @@ import grpc
 
 from peerster import _requests as to
 from peerster import _responses, models
-from peerster._creation import ExternalProgramOrDirectory, build_create_request
-from peerster._credentials import Directory, choose_credentials
-from peerster._program import Process, find_program
+from peerster._creation import CreationKeywords, Topology, build_create_request, server_command, server_flags
+from peerster._credentials import Credentials, Directory, choose_credentials
+from peerster._program import Process
+from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
-from peerster.sync._grpc import Channel, call_if_sync, network_stub, open_channel, run_blocking
+from peerster.sync._grpc import Channel, call_if_sync, open_channel, run_blocking
 from peerster.sync._start import start_program
 from peerster.sync.events import EventStream
 from peerster.sync.node import Node
 from peerster.sync.watch import Watch
 from peerster.enums import (
-    Engine,
-    EngineName,
     EventKind,
     MessageKind,
     NetworkEventKind,
-    NodeState,
-    ProgramInterface,
-    ProgramInterfaceName,
     StrategyName,
 )
 from peerster.errors import PeersterError
@@ -48,6 +44,8 @@ from peerster.faults import partition
 from peerster.v1alpha import network_pb2 as pb
 
 if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
     from peerster.sync._grpc import UnaryUnaryMultiCallable
 
 _CREATE_TIMEOUT_SECONDS = 120.0
@@ -57,11 +55,11 @@ _CREATE_TIMEOUT_SECONDS = 120.0
 class Network:
     """A client for a network of gossip nodes.
 
-    Use ``Network.start`` to start a server with one network, ``Network.open`` or ``Network.create`` to use a running
-    server, or ``Network(address, name)`` to connect to an existing network.
+    Use ``Network.start`` to start a server with one network, or ``Network.open`` to use a running server.
 
     ``network["n1"]`` returns a node by name. Iteration, ``len`` and ``in`` operate on ``nodes``. Methods that select
-    nodes accept ``Node`` objects, names, ranges such as ``"n3..n7"``, ``"*"`` for all nodes, and lists of these.
+    nodes accept ``Node`` objects, names, ranges such as ``"n3..n7"``, ``"*"`` for all nodes, and lists of these. An empty
+    selection raises ValueError.
 
     Methods raise PeersterError if the RPC fails, for example with reason UNKNOWN_NODE. Durations are seconds or
     timedeltas of network time, which is virtual on the emulated engine.
@@ -76,97 +74,67 @@ class Network:
     Attributes:
         address: Address of the network's gRPC server.
         name: Name of the network, unique within its server.
-        process: The server's process if ``Network.start`` started it, otherwise None.
-        seed: Seed of the network. None if the client was created with ``Network(address, name)``.
-        existed: True if ``open`` found an existing network instead of creating one.
-        notes: Warnings about input that the server ignored or assumed when it created the network.
-        default_timeout: Default timeout for foreground waits on a watch. Nodes inherit it on first access.
+        process: The server's process, or None for ``Network.open``. The pytest fixtures share it between networks.
+        seed: Seed of the network.
+        rpc: The generated NetworkService stub, for RPCs that have no method. Its calls need their own metadata for a
+            token.
     """
 
-    seed: int | None = None
-    default_timeout: Seconds | None = None
-    existed = False
-    notes: Sequence[str] = ()
+    _default_timeout: Seconds | None = None
 
-    def __init__(
-        self,
-        address: str,
-        name: str = "",
-        *,
-        tls: Directory | None = None,
-        token: str | None = None,
-        process: Process | None = None,
-        channel: Channel | None = None,
-    ) -> None:
-        """Creates a client for an existing network. The connection is established on the first call.
-
-        Args:
-            address: ``host:port`` of the server.
-            name: Name of the network. Optional if the server has exactly one network.
-            tls: Client certificate directory. See ``Node``.
-            token: Bearer token. See ``Node``.
-            process: Process to stop when the client is closed. Set by ``start``.
-            channel: Custom gRPC channel, for example with interceptors. The client takes ownership of the channel.
-
-        Raises:
-            PeersterError: INVALID_CREDENTIALS if the certificates or the token file cannot be used.
-            ValueError: Both ``tls`` and ``channel`` are set.
-        """
-        self.address = address
-        self.name = name
-        self.process = process
-        self._credentials = choose_credentials(process, channel, tls, token)
-        self._metadata: Metadata = build_metadata(self._credentials.token, network=name)
-        self._channel = channel or open_channel(address, self._credentials)
-        self._rpc = network_stub(self._channel)
-        self._owner = threading.current_thread()
+    def __init__(self, *, _address: str, _credentials: Credentials, _channel: Channel | None = None) -> None:
+        self.address = _address
+        self.name = ""
+        self.seed = 0
+        self.process: Process | None = None
+        self._credentials = _credentials
+        self._metadata: Metadata = build_metadata(_credentials.token)
+        self._channel = _channel or open_channel(_address, _credentials)
+        # All nodes share the stubs of this template, because creating a stub on a closed channel crashes gRPC.
+        self._node_template = Node(_address, channel=self._channel)
+        self._node_template._owns_channel = False
+        self.rpc = self._node_template._network_rpc
+        self._release: Callable[[], None] | None = None
+        self._closed = False
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
-        self._has_node_list = False
 
     @classmethod
     def start(
         cls,
-        topology: str | Sequence[tuple[str, str]] | None = None,
+        topology: Topology | None = None,
         *,
-        nodes: int = 5,
-        file: str | Path | None = None,
-        files: Sequence[str] = (),
-        engine: Engine | EngineName | None = None,
-        seed: int | None = None,
-        settings: Mapping[str, float] | None = None,
-        strategy: StrategyName | None = None,
-        cluster: str | None = None,
-        join: str | Sequence[str] = (),
-        membership: bool = False,
-        tags: Mapping[str, str] | None = None,
-        encrypted: bool = False,
-        delay: Seconds | None = None,
-        loss: float = 0.0,
-        max_output_lines: int = 0,
-        external: ExternalProgramOrDirectory | None = None,
-        interface: ProgramInterface | ProgramInterfaceName | None = None,
-        storage: bool = False,
         attach: str | os.PathLike[str] | None = None,
         tls: Directory | None = None,
         directory: str | Path | None = None,
         program_path: str | None = None,
+        **options: Unpack[CreationKeywords],
     ) -> Network:
         """Starts a server process with one network and waits until the nodes are ready.
 
-        The server and its nodes stop when the client is closed or when this Python process exits.
+        The server and its nodes stop when the client is closed or when this Python process exits. Input that the
+        server ignores causes a Python warning.
 
         Args:
             topology: Name of a topology such as ``"ring"`` (docs/reference/cli.md), or links such as ``[("a", "b")]``.
-                Defaults to ``"line"``, unless ``join`` is set.
-            nodes: Number of nodes with a named topology or ``join``. The nodes are named n1, n2 and so on.
-            file: Path of a network file, which replaces ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
+                Defaults to a ring (a line for one or two nodes), unless ``join`` or ``file`` is set.
+            attach: File that lists running nodes for the attached engine (docs/guides/attached-nodes.md). Defaults to
+                $PEERSTER_NETWORK_SERVE_ATTACH.
+            tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
+            directory: Working directory of the server, which contains ``_SharedFiles`` and ``_Downloads``.
+            program_path: Path of the Peerster program. See ``Node.start``.
+            **options: The options below, which ``open`` also accepts.
+
+        Keyword Args:
+            nodes: Number of nodes with a named topology or ``join``, named n1, n2 and so on. Defaults to 5.
+            file: Path of a network file, which excludes ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
             files: Additional files that the network file references, relative to the network file.
             engine: Engine that runs the nodes. Defaults to emulated, unless ``file`` or ``external`` implies another.
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
             settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
-            strategy: Dissemination strategy: ``"tree"``, ``"mongering"`` or ``"simple"``. Defaults to the network
-                file's strategy, to mongering if there are external nodes, and to tree otherwise.
+            strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the ``Path`` of a custom
+                strategy on the server. Defaults to the network file's strategy, to mongering if there are external
+                nodes, and to tree otherwise.
             cluster: Name of the cluster that all nodes belong to (docs/concepts/clusters.md). Defaults to the network
                 file's cluster. Without a cluster, the nodes are compatible with the EPFL course.
             join: Seeds of a self-organizing cluster, for example ``"n1"``. The nodes choose their own neighbors, so
@@ -178,18 +146,12 @@ class Network:
             loss: Packet loss probability of every link, from 0 to 1.
             max_output_lines: Number of output lines to retain per node for ``output``.
             external: External program that every node runs, or its directory (docs/guides/external-nodes.md).
-            interface: How the external program communicates with the network. Defaults to sockets.
             storage: If true, each node persists its log, so that its messages survive a restart.
-            attach: File that lists running nodes for the attached engine (docs/guides/attached-nodes.md). Defaults to
-                $PEERSTER_NETWORK_SERVE_ATTACH.
-            tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
-            directory: Working directory of the server, which contains ``_SharedFiles`` and ``_Downloads``.
-            program_path: Path of the Peerster program. See ``Node.start``.
 
         Raises:
             PeersterError: NOT_STARTED if the server fails to start; INVALID_REQUEST or INVALID_SETTING for invalid
                 options; PROGRAM_FAILED if the external program fails to build or start.
-            ValueError: ``engine`` or ``interface`` is unknown, or ``interface`` is set without ``external``.
+            ValueError: ``engine`` is unknown, or an option would be ignored, for example ``nodes`` with ``file``.
             OSError: A file cannot be read.
 
         Example:
@@ -197,126 +159,56 @@ class Network:
                 network["n1"].send("hello")
                 network.await_converged()
         """
-        request = build_create_request(
-            topology="line" if topology is None and not join else topology,
-            nodes=nodes,
-            file=file,
-            files=files,
-            engine=engine,
-            seed=seed,
-            settings=settings,
-            strategy=strategy,
-            cluster=cluster,
-            join=join,
-            membership=membership,
-            tags=tags,
-            encrypted=encrypted,
-            delay=delay,
-            loss=loss,
-            max_output_lines=max_output_lines,
-            external=external,
-            interface=interface,
-            storage=storage,
-        )
-        command = [*find_program(program_path), "network", "serve", "--port", "0", "--ready"]
-        if external:
-            command.append("--allow-programs")
-        if tls is not None:
-            command += ["--tls", os.path.abspath(tls)]
-        if attach is not None:
-            command += ["--attach", os.path.abspath(attach)]
-        process = start_program(command, directory)
-        return cls(process.ready_message["address"], process=process)._create(request)
-
-    @classmethod
-    def create(
-        cls, address: str, request: pb.CreateNetworkRequest, *, tls: Directory | None = None, token: str | None = None
-    ) -> Network:
-        """Creates a network on a running server. The network exists until ``delete`` is called.
-
-        Args:
-            address: ``host:port`` of the server.
-            request: The protobuf request, which exposes every option in docs/reference/api.md.
-                To pass keyword arguments instead, use ``open``.
-            tls: Client certificate directory. See ``Node``.
-            token: Bearer token. See ``Node``.
-
-        Raises:
-            PeersterError: NAME_IN_USE if the name is taken; INVALID_REQUEST or INVALID_SETTING for invalid options.
-        """
-        return cls(address, tls=tls, token=token)._create(request)
+        request = build_create_request(topology, **options)
+        process = start_program([*server_command(program_path), *server_flags(request, tls, attach)], directory)
+        return cls._for_process(process, process.stop)._create(request)
 
     @classmethod
     def open(
         cls,
         address: str,
-        name: str,
+        name: str = "",
         *,
-        topology: str | Sequence[tuple[str, str]] | None = None,
-        nodes: int = 5,
-        file: str | Path | None = None,
-        files: Sequence[str] = (),
-        engine: Engine | EngineName | None = None,
-        seed: int | None = None,
-        settings: Mapping[str, float] | None = None,
-        strategy: StrategyName | os.PathLike[str] | None = None,
-        cluster: str | None = None,
-        join: str | Sequence[str] = (),
-        membership: bool = False,
-        tags: Mapping[str, str] | None = None,
-        encrypted: bool = False,
-        external: ExternalProgramOrDirectory | None = None,
-        storage: bool = False,
+        topology: Topology | None = None,
         tls: Directory | None = None,
         token: str | None = None,
+        channel: Channel | None = None,
+        **options: Unpack[CreationKeywords],
     ) -> Network:
-        """Opens a named network on a running server, and creates the network if it does not exist.
+        """Opens a network on a running server.
 
-        The options that are not listed below are the same as for ``start``. If the network exists, every option that
-        is set must match the value that it was created with. Without ``topology``, ``join`` or ``file``, a new
-        network is empty.
-
-        The network exists until ``delete`` is called or the server stops.
-        The server's ``notes`` are issued as Python warnings.
+        Without ``topology`` and ``options``, the network must exist. With any of them, the network is created if it
+        does not exist, and an existing network must have been created with the same values. The network exists until
+        ``delete`` is called or the server stops.
 
         Args:
             address: ``host:port`` of the server.
-            name: Name of the network.
-            strategy: A built-in strategy, or the ``Path`` of a custom strategy on the server, which must have been
-                started with ``--allow-strategies``.
+            name: Name of the network. Defaults to the server's only network, or to a generated name for a new network.
+            topology: Topology of a new network. See ``start``.
             tls: Client certificate directory. See ``Node``.
             token: Bearer token. See ``Node``.
+            channel: Custom gRPC channel, for example with interceptors. The client takes ownership of the channel.
+            **options: Options of a new network. See ``start``.
 
         Raises:
-            PeersterError: NAME_IN_USE if the network exists with different options.
+            PeersterError: UNKNOWN_NETWORK if the network is missing and no option describes it; NAME_IN_USE if the
+                network exists with different options; INVALID_CREDENTIALS if the certificates or the token file cannot
+                be used.
+            ValueError: Options conflict, for example ``tls`` and ``channel``.
 
         Example:
             board = Network.open("127.0.0.1:10100", "board", topology="ring", nodes=20, engine="local")
         """
-        request = build_create_request(
-            topology=topology,
-            nodes=nodes,
-            file=file,
-            files=files,
-            engine=engine,
-            seed=seed,
-            settings=settings,
-            strategy=strategy,
-            cluster=cluster,
-            join=join,
-            membership=membership,
-            tags=tags,
-            encrypted=encrypted,
-            external=external,
-            storage=storage,
-        )
-        request.name, request.open_existing = name, True
-        return cls.create(address, request, tls=tls, token=token)
+        request = build_create_request(topology, **options)
+        network = cls(_address=address, _credentials=choose_credentials(None, channel, tls, token), _channel=channel)
+        if all(value is None for value in (topology, *options.values())):
+            return network._attach(name)
+        request.name, request.open_existing = name, bool(name)
+        return network._create(request)
 
     def __repr__(self) -> str:
-        seed = "" if self.seed is None else f" seed={self.seed}"
-        nodes = f" nodes={len(self._gossip_addresses)}" if self._has_node_list else ""
-        return f"<Network name={self.name!r}{nodes}{seed} address={self.address!r}>"
+        nodes = len(self._gossip_addresses)
+        return f"<Network name={self.name!r} nodes={nodes} seed={self.seed} address={self.address!r}>"
 
     def __enter__(self) -> Network:
         return self
@@ -327,23 +219,22 @@ class Network:
         self.close()
 
     def close(self) -> None:
-        """Closes the connection, and stops the server and its nodes if ``start`` started them."""
+        """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
+        self._closed = True
         self._channel.close()
-        if self.process is not None:
-            run_blocking(self.process.stop)
+        if self._release is not None:
+            run_blocking(self._release)
 
     def __getitem__(self, name: str) -> Node:
         """Returns a node by name. If the node does not exist, its methods fail with reason UNKNOWN_NODE."""
         if not isinstance(name, str):
             raise TypeError(f'invalid node name {name!r}: use network["n1"], or network.nodes[0] to index by position')
         if name not in self._clients:
-            node = Node(
-                self.address, node=name, network=self.name, token=self._credentials.token, channel=self._channel
-            )
-            node._owns_channel = False
-            node._owner = self._owner
+            node = copy.copy(self._node_template)
+            node._name, node._network_name = name, self.name
+            node._metadata = build_metadata(self._credentials.token, name, self.name)
             node._gossip_address = self._gossip_addresses.get(name, "")
-            node.default_timeout = self.default_timeout
+            node._default_timeout = self._default_timeout
             self._clients[name] = node
         return self._clients[name]
 
@@ -370,31 +261,21 @@ class Network:
         """
         return [self[name] for name in self._node_names()]
 
-    def running_nodes(self) -> list[Node]:
-        """Returns the nodes that are up, which excludes killed and paused nodes."""
-        return [self[status.name] for status in self.node_statuses() if status.state is NodeState.UP]
-
     def node_statuses(self) -> list[models.NodeStatus]:
         """Returns the state and addresses of every node, in the order in which the nodes were added."""
-        responses = pages(self._rpc.ListNodes, pb.ListNodesRequest(network=self.name, page_size=10_000), self._metadata)
+        responses = pages(self.rpc.ListNodes, pb.ListNodesRequest(network=self.name, page_size=10_000), self._metadata)
         nodes = [node for page in responses for node in page.nodes]
         self._gossip_addresses = {node.name: node.gossip_address for node in nodes}
-        self._has_node_list = True
         self._update_cache(nodes)
         return [convert(models.NodeStatus, node) for node in nodes]
 
     def info(self) -> models.NetworkInfo:
         """Returns a snapshot of the network, including its nodes, links and active faults."""
-        return _responses.network_info(self._call(self._rpc.GetNetwork, pb.GetNetworkRequest(network=self.name)))
-
-    def list_networks(self) -> list[str]:
-        """Returns the names of all networks on this network's server."""
-        responses = pages(self._rpc.ListNetworks, pb.ListNetworksRequest(), self._metadata)
-        return [network.name for page in responses for network in page.networks]
+        return _responses.network_info(self._call(self.rpc.GetNetwork, pb.GetNetworkRequest(network=self.name)))
 
     def delete(self) -> None:
         """Deletes the network and stops its nodes. The server keeps running."""
-        self._call(self._rpc.DeleteNetwork, pb.DeleteNetworkRequest(network=self.name))
+        self._call(self.rpc.DeleteNetwork, pb.DeleteNetworkRequest(network=self.name))
 
     def add_node(
         self,
@@ -416,7 +297,7 @@ class Network:
             PeersterError: NAME_IN_USE if a current or removed node has the name.
         """
         node = pb.NewNode(name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or "")
-        response = self._call(self._rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[node]))
+        response = self._call(self.rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[node]))
         self._update_cache(response.nodes)
         return self[response.nodes[0].name]
 
@@ -427,35 +308,36 @@ class Network:
             *nodes: The nodes to remove.
         """
         request = pb.RemoveNodesRequest(network=self.name, nodes=to.nodes(*nodes))
-        names = list((self._call(self._rpc.RemoveNodes, request)).names)
+        names = list((self._call(self.rpc.RemoveNodes, request)).names)
         for name in names:
             self._gossip_addresses.pop(name, None)
         return names
 
     def kill(self, *nodes: Nodes) -> list[str]:
-        """Stops nodes abruptly, like a crash, and returns their names. Nodes that are down are unaffected.
+        """Stops nodes abruptly, like a crash, and returns the names of the nodes that it stopped.
 
         Args:
             *nodes: The nodes to kill.
+
+        Raises:
+            PeersterError: INVALID_STATE if a named node is already down, or if all selected nodes are.
         """
         request = pb.CrashNodesRequest(network=self.name, nodes=to.nodes(*nodes))
-        return list((self._call(self._rpc.CrashNodes, request)).names)
+        return list((self._call(self.rpc.CrashNodes, request)).names)
 
     def restart(self, *nodes: Nodes, keep_memory: bool = False) -> list[str]:
-        """Restarts killed nodes and returns the names of the selected nodes.
+        """Restarts nodes and returns their names. A node that is still running is killed first.
 
-        Like a real process, a node loses its in-memory state but keeps its persistent storage. Running nodes are
-        unaffected, so ``restart("*")`` restarts exactly the nodes that are down. ``Node.restart`` also restarts a
-        running node.
+        Like a real process, a node loses its in-memory state but keeps its persistent storage.
 
         Args:
             *nodes: The nodes to restart.
             keep_memory: Preserves the in-memory state. Requires an engine that supports it, such as emulated or local.
 
         Raises:
-            PeersterError: INVALID_STATE if a node is paused; UNSUPPORTED if the engine cannot keep a node's memory.
+            PeersterError: UNSUPPORTED if the engine cannot keep a node's memory.
         """
-        response = self._call(self._rpc.RestartNodes, to.restart(self.name, to.nodes(*nodes), keep_memory))
+        response = self._call(self.rpc.RestartNodes, to.restart(self.name, to.nodes(*nodes), keep_memory))
         self._update_cache(response.nodes)
         return [node.name for node in response.nodes]
 
@@ -466,10 +348,10 @@ class Network:
             *nodes: The nodes to pause.
 
         Raises:
-            PeersterError: INVALID_STATE if a node is down.
+            PeersterError: INVALID_STATE if a named node is down or already paused, or if no selected node is running.
         """
         request = pb.PauseNodesRequest(network=self.name, nodes=to.nodes(*nodes))
-        return list((self._call(self._rpc.PauseNodes, request)).names)
+        return list((self._call(self.rpc.PauseNodes, request)).names)
 
     def resume(self, *nodes: Nodes) -> list[str]:
         """Resumes paused nodes and returns their names.
@@ -478,44 +360,22 @@ class Network:
             *nodes: The nodes to resume.
 
         Raises:
-            PeersterError: INVALID_STATE if a node is down.
+            PeersterError: INVALID_STATE if a named node is not paused. ``resume("*")`` is idempotent.
         """
         request = pb.ResumeNodesRequest(network=self.name, nodes=to.nodes(*nodes))
-        return list((self._call(self._rpc.ResumeNodes, request)).names)
+        return list((self._call(self.rpc.ResumeNodes, request)).names)
 
     def link(self, a: NodeRef, b: NodeRef) -> None:
         """Adds a link between nodes ``a`` and ``b``, which makes each node a peer of the other."""
-        self._call(self._rpc.AddLinks, pb.AddLinksRequest(network=self.name, links=to.links([(a, b)])))
+        self._call(self.rpc.AddLinks, pb.AddLinksRequest(network=self.name, links=to.links([(a, b)])))
 
     def unlink(self, a: NodeRef, b: NodeRef) -> None:
-        """Removes the link between nodes ``a`` and ``b``, and removes each node from the other's peers."""
-        self._call(self._rpc.RemoveLinks, pb.RemoveLinksRequest(network=self.name, links=to.links([(a, b)])))
+        """Removes the link between nodes ``a`` and ``b``, and removes each node from the other's peers.
 
-    def send_from_all(self) -> list[str]:
-        """Publishes the rumor ``"from NAME"`` on every running node and returns the texts."""
-        texts = []
-        for node in self.running_nodes():
-            texts.append(f"from {node.name}")
-            node.send(texts[-1])
-        return texts
-
-    def check_delivery(self, texts: Iterable[str]) -> list[str]:
-        """Checks that every running node has each expected rumor exactly once and has no other rumors.
-
-        Args:
-            texts: Payloads of the expected rumors, for example the result of ``send_from_all``.
-
-        Returns:
-            A description of each discrepancy. The list is empty if the check passes.
+        Raises:
+            PeersterError: INVALID_STATE if the nodes are not linked.
         """
-        expected, failures = Counter(texts), []
-        for node in self.running_nodes():
-            messages = node.messages(kind=MessageKind.RUMOR)
-            actual = Counter(message.text for message in messages if message.gap is None)
-            for problem, rumors in ("is missing rumors", expected - actual), ("has extra rumors", actual - expected):
-                if rumors:
-                    failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")
-        return failures
+        self._call(self.rpc.RemoveLinks, pb.RemoveLinksRequest(network=self.name, links=to.links([(a, b)])))
 
     def add_faults(self, *faults: pb.Fault) -> list[str]:
         """Injects faults and returns their IDs, which can be passed to ``heal``.
@@ -525,11 +385,16 @@ class Network:
         Args:
             *faults: Faults created by the functions in ``peerster.faults``.
 
+        Raises:
+            ValueError: No fault is given.
+
         Example:
             network.add_faults(faults.loss(0.2), faults.delay(0.05, at="n1"))
         """
+        if not faults:
+            raise ValueError("no fault is given: pass at least one, for example faults.loss(0.2)")
         request = pb.AddFaultsRequest(network=self.name, faults=faults)
-        response = self._call(self._rpc.AddFaults, request)
+        response = self._call(self.rpc.AddFaults, request)
         _warn_about(response.notes)
         return list(response.ids)
 
@@ -560,24 +425,7 @@ class Network:
         Raises:
             PeersterError: UNKNOWN_FAULT if no fault with a given ID was ever added.
         """
-        return list((self._call(self._rpc.HealFaults, pb.HealFaultsRequest(network=self.name, ids=ids))).ids)
-
-    def faults(self) -> list[models.ActiveFault]:
-        """Returns the active faults, oldest first."""
-        responses = pages(self._rpc.ListFaults, pb.ListFaultsRequest(network=self.name), self._metadata)
-        return [_responses.active_fault(fault) for page in responses for fault in page.faults]
-
-    def run_timeline(self, *entries: pb.TimelineEntry) -> None:
-        """Schedules actions and returns without waiting for them.
-
-        Args:
-            *entries: The actions (docs/reference/api.md). Their times are relative to the current network time.
-
-        Raises:
-            PeersterError: INVALID_REQUEST if the entries contradict each other.
-        """
-        request = pb.RunTimelineRequest(network=self.name, entries=entries)
-        _warn_about((self._call(self._rpc.RunTimeline, request)).notes)
+        return list((self._call(self.rpc.HealFaults, pb.HealFaultsRequest(network=self.name, ids=ids))).ids)
 
     def advance(self, duration: Seconds) -> float:
         """Runs the network for the given amount of time. An emulated network runs as fast as possible.
@@ -589,7 +437,7 @@ class Network:
             The network time afterward, in seconds since the network was created.
         """
         request = pb.AdvanceRequest(network=self.name, duration=to.duration(duration))
-        return (self._call(self._rpc.Advance, request, timeout=None)).time.ToTimedelta().total_seconds()
+        return (self._call(self.rpc.Advance, request, timeout=None)).time.ToTimedelta().total_seconds()
 
     def await_converged(self, timeout: Seconds = 60.0) -> dict[str, int]:
         """Waits until the network has settled.
@@ -608,18 +456,18 @@ class Network:
             PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.
         """
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
-        response = self._call(self._rpc.AwaitConverged, request, timeout=None)
+        response = self._call(self.rpc.AwaitConverged, request, timeout=None)
         return _responses.version_vector(response.version_vector)
 
     def run_until(
         self,
         *kinds: NetworkEventKind | str,
-        nodes: Nodes = (),
+        nodes: Nodes | None = None,
         origin: NodeRef = "",
         trace_kinds: Iterable[EventKind | str] = (),
         count: int = 1,
         timeout: Seconds = 60.0,
-    ) -> bool:
+    ) -> None:
         """Runs the network until matching events have occurred.
 
         Args:
@@ -630,29 +478,18 @@ class Network:
             count: Number of events to wait for.
             timeout: Maximum time to run, in seconds of network time.
 
-        Returns:
-            True if the events occurred, or false if the timeout expired first.
+        Raises:
+            PeersterError: TIMED_OUT if the events do not occur in time.
+            ValueError: ``count`` is less than 1.
         """
+        if count < 1:
+            raise ValueError(f"invalid count {count}: must be at least 1")
         condition = pb.EventCondition(filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
         request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.duration(timeout))
-        return (self._call(self._rpc.RunUntil, request, timeout=None)).condition_met
-
-    def run_until_delivered(
-        self, version_vector: Mapping[str, int], nodes: Nodes = "*", timeout: Seconds = 60.0
-    ) -> bool:
-        """Runs the network until the selected nodes have every rumor in a version vector.
-
-        Args:
-            version_vector: The highest required ID for each origin, for example ``{"n1": 3}``.
-            nodes: The nodes that must have the rumors.
-            timeout: Maximum time to run, in seconds of network time.
-
-        Returns:
-            True if the rumors were delivered, or false if the timeout expired first.
-        """
-        condition = pb.DeliveredCondition(nodes=to.nodes(nodes), version_vector=to.version_vector(version_vector))
-        request = pb.RunUntilRequest(network=self.name, delivered=condition, timeout=to.duration(timeout))
-        return (self._call(self._rpc.RunUntil, request, timeout=None)).condition_met
+        if not (self._call(self.rpc.RunUntil, request, timeout=None)).condition_met:
+            events = "no matching event" if count == 1 else f"fewer than {count} matching events"
+            message = f"{events} occurred within {request.timeout.ToTimedelta().total_seconds():g} s of network time"
+            raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
 
     def set_speed(self, speed: float) -> None:
         """Sets the rate at which virtual time advances.
@@ -663,7 +500,7 @@ class Network:
         Raises:
             PeersterError: UNSUPPORTED if the network runs in real time.
         """
-        self._call(self._rpc.SetSpeed, pb.SetSpeedRequest(network=self.name, speed=speed))
+        self._call(self.rpc.SetSpeed, pb.SetSpeedRequest(network=self.name, speed=speed))
 
     def watch(
         self,
@@ -694,7 +531,7 @@ class Network:
     def events(
         self,
         *kinds: NetworkEventKind | str,
-        nodes: Nodes = (),
+        nodes: Nodes | None = None,
         origin: NodeRef = "",
         trace_kinds: Iterable[EventKind | str] = (),
         timeout: Seconds | None = None,
@@ -709,48 +546,21 @@ class Network:
             timeout: Maximum real time to wait for each event, in seconds. By default, there is no limit.
         """
         request = pb.WatchNetworkRequest(network=self.name, filter=to.event_filter(kinds, nodes, origin, trace_kinds))
-        responses = Stream.open(self._rpc.WatchNetwork, request, self._metadata, timeout)
+        responses = Stream.open(self.rpc.WatchNetwork, request, self._metadata, timeout)
         responses.first()
         return EventStream(responses, _responses.network_events)
 
-    def explain(self, origin: NodeRef = "", id: int = 0, node: NodeRef = "") -> models.Explanation:
-        """Explains why a rumor has not reached a node or, without arguments, why the network has not converged.
-
-        Without arguments, the result also lists the private messages and downloads that have not arrived.
+    def explain(self, query: Query | None = None) -> models.Explanation:
+        """Explains why rumors, private messages or downloads have not arrived.
 
         Args:
-            origin: Origin of the rumor.
-            id: ID of the rumor.
-            node: The node that is missing the rumor.
+            query: A ``RumorQuery``, ``PrivateMessageQuery`` or ``DownloadQuery``. By default, the explanation covers
+                everything that has not arrived.
+
+        Example:
+            print(network.explain(RumorQuery(origin="n1", id=3, node="n5")))
         """
-        rumor = pb.RumorAtNode(origin=to.name(origin), id=id, node=to.name(node)) if node else None
-        response = self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, rumor=rumor))
-        return convert(models.Explanation, response)
-
-    def explain_private(
-        self, origin: NodeRef = "", destination: NodeRef = "", *, text: str = ""
-    ) -> models.Explanation:
-        """Explains what happened to recent private messages. ``deliveries`` has each message's path and outcome.
-
-        Args:
-            origin: Includes only messages that this node sent.
-            destination: Includes only messages to this node.
-            text: Includes only messages with this payload.
-        """
-        query = pb.PrivateMessageQuery(origin=to.name(origin), destination=to.name(destination), text=text)
-        response = self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, private_message=query))
-        return convert(models.Explanation, response)
-
-    def explain_download(self, node: NodeRef, metahash: str = "") -> models.Explanation:
-        """Explains why a node's downloads have stalled or failed. ``deliveries`` has one entry per download and source.
-
-        Args:
-            node: The node that downloads the file.
-            metahash: Identifier of the file. Defaults to all of the node's downloads.
-        """
-        query = pb.DownloadQuery(node=to.name(node), metahash=metahash)
-        response = self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, download=query))
-        return convert(models.Explanation, response)
+        return convert(models.Explanation, self._call(self.rpc.Explain, build_explain_request(self.name, query)))
 
     def output(self, node: NodeRef, limit: int = 0, *, notable: bool = False) -> list[str]:
         """Returns the most recent lines that a node printed, or would have printed as a process, oldest first.
@@ -765,11 +575,11 @@ class Network:
                 processes.
         """
         request = pb.ListOutputLinesRequest(network=self.name, node=to.name(node), limit=limit, notable=notable)
-        return list((self._call(self._rpc.ListOutputLines, request)).lines)
+        return list((self._call(self.rpc.ListOutputLines, request)).lines)
 
     def report(self) -> models.Report:
         """Returns the network's delivery and traffic statistics."""
-        return _responses.report(self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name)))
+        return _responses.report(self._call(self.rpc.GetReport, pb.GetReportRequest(network=self.name)))
 
     def result(self, *failures: str) -> models.RunResult:
         """Returns the outcome of the run so far, including protocol violations (docs/concepts/outcomes.md).
@@ -777,14 +587,11 @@ class Network:
         Args:
             *failures: Descriptions of failures that the caller found. They count as failed assertions.
         """
-        response = self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name, failures=failures))
+        response = self._call(self.rpc.GetReport, pb.GetReportRequest(network=self.name, failures=failures))
         return convert(models.RunResult, response.result)
 
     def _node_names(self) -> list[str]:
         call_if_sync(self.node_statuses)
-        if not self._has_node_list:
-            message = f"the nodes of {self!r} have not been fetched yet: call node_statuses() first"
-            raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
         return list(self._gossip_addresses)
 
     def _update_cache(self, nodes: Iterable[pb.NetworkNode]) -> None:
@@ -793,18 +600,36 @@ class Network:
             if node.gossip_address and node.name in self._clients:
                 self._clients[node.name]._gossip_address = node.gossip_address
 
+    @classmethod
+    def _for_process(cls, process: Process, release: Callable[[], None]) -> Network:
+        """Returns a client that has no network yet. ``close`` calls ``release``, which must be idempotent."""
+        network = cls(_address=process.ready_message["address"], _credentials=process.credentials)
+        network.process, network._release = process, release
+        return network
+
     def _create(self, request: pb.CreateNetworkRequest) -> Network:
         try:
-            response = self._call(self._rpc.CreateNetwork, request, _CREATE_TIMEOUT_SECONDS)
-            self.name, self.seed, self.existed = response.network.name, response.network.seed, response.existed
-            self.notes = list(response.notes)
-            self._metadata = build_metadata(self._credentials.token, network=self.name)
-            self.node_statuses()
-            _warn_about(self.notes, stacklevel=3)
+            response = self._call(self.rpc.CreateNetwork, request, _CREATE_TIMEOUT_SECONDS)
+            self._bind(response.network.name, response.network.seed)
+            _warn_about(response.notes)
         except BaseException:
             self.close()
             raise
         return self
+
+    def _attach(self, name: str) -> Network:
+        try:
+            response = self._call(self.rpc.GetNetwork, pb.GetNetworkRequest(network=name))
+            self._bind(response.network.name, response.network.seed)
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def _bind(self, name: str, seed: int) -> None:
+        self.name, self.seed = name, seed
+        self._metadata = build_metadata(self._credentials.token, network=name)
+        self.node_statuses()
 
     def _call(
         self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
@@ -812,7 +637,10 @@ class Network:
         return call(method, request, self._metadata, timeout)
 
 
-def _warn_about(notes: Sequence[str], stacklevel: int = 2) -> None:
-    """Issues the server's notes as warnings. ``stacklevel`` is relative to the caller."""
+def _warn_about(notes: Sequence[str]) -> None:
+    """Issues the server's notes as warnings at the user's call, because Python shows a warning once per location."""
+    frame, stacklevel = inspect.currentframe(), 1
+    while frame is not None and frame.f_globals.get("__name__", "").startswith(("peerster.", "pytest_peerster")):
+        frame, stacklevel = frame.f_back, stacklevel + 1
     for note in notes:
-        warnings.warn(note, stacklevel=stacklevel + 1)
+        warnings.warn(note, stacklevel=stacklevel)

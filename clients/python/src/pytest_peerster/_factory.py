@@ -1,0 +1,112 @@
+"""The functions that the fixtures return.
+
+Owners hold only synchronous clients, because failure reports and teardown run after a test's event loop has closed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from peerster import Network, Node, aio
+from peerster._creation import Topology, build_create_request, server_command, server_flags
+from peerster._credentials import Directory
+from peerster.sync._start import start_program
+from peerster.testing import MAX_REPORT_LINES
+from pytest_peerster._options import Options
+from pytest_peerster._owners import Owner, Owners
+from pytest_peerster._runs import run_seed
+from pytest_peerster._servers import SharedServers
+
+_DEFAULT_TIMEOUT_SECONDS = 60.0
+"""Default timeout of foreground waits, so that a test that waits for a missing message fails instead of hanging."""
+
+_SEED_KEY = re.compile(r"""^(?:[^#\n]*[{,])?\s*["']?seed["']?\s*:""", re.MULTILINE)
+"""Matches the ``seed`` key of a network file in block or flow style."""
+
+
+class Factory:
+    """Starts nodes and networks with the plugin's defaults, and assigns them to their owners."""
+
+    def __init__(self, options: Options, owners: Owners, directories: pytest.TempPathFactory) -> None:
+        self.servers = SharedServers()
+        self._options = options
+        self._owners = owners
+        self._directories = directories
+
+    def start_node(self, name: str | None = None, **options: Any) -> Node:
+        owner = self._owners.current()
+        node = Node.start(name, **self._node_options(**options))
+        node._default_timeout = _DEFAULT_TIMEOUT_SECONDS
+        owner.add(node)
+        return node
+
+    async def start_aio_node(self, name: str | None = None, **options: Any) -> aio.Node:
+        owner = self._owners.current()
+        node = await aio.Node.start(name, **self._node_options(**options))
+        node._default_timeout = _DEFAULT_TIMEOUT_SECONDS
+        owner.add(Node(node.address, process=node.process))
+        return node
+
+    def start_network(self, topology: Topology | None = None, **options: Any) -> Network:
+        return self._start_network(self._owners.current(), topology, **options)
+
+    async def start_aio_network(self, topology: Topology | None = None, **options: Any) -> aio.Network:
+        owned = await asyncio.to_thread(self._start_network, self._owners.current(), topology, **options)
+        assert owned.process is not None
+        network = aio.Network._for_process(owned.process, owned.close)
+        network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
+        await network._bind(owned.name, owned.seed)
+        return network
+
+    def warm_up(self) -> None:
+        """Starts the shared server and runs a network on it, because a server's first network is its slowest."""
+        with self._start_network(Owner(), None, engine="emulated") as network:
+            network["n1"].send("hello")
+            network.await_converged()
+
+    def _node_options(self, *, flags: Sequence[str] = (), **overrides: Any) -> dict[str, Any]:
+        downloads = f"--downloads={self._directories.mktemp('peerster')}"
+        return {"program_path": self._options.program, "flags": [downloads, *flags], **overrides}
+
+    def _start_network(
+        self,
+        owner: Owner,
+        topology: Topology | None,
+        *,
+        attach: str | os.PathLike[str] | None = None,
+        tls: Directory | None = None,
+        directory: str | Path | None = None,
+        program_path: str | None = None,
+        **options: Any,
+    ) -> Network:
+        options.setdefault("max_output_lines", MAX_REPORT_LINES)
+        if options.get("engine") is None and options.get("external") is None:
+            options["engine"] = self._options.engine
+        request = build_create_request(topology, **options)
+        request.name, request.private_directory = self.servers.next_name(), directory is None
+        has_own_seed = request.HasField("seed")
+        if not has_own_seed and (self._options.is_seed_fixed or not _SEED_KEY.search(request.network_file)):
+            request.seed = run_seed(self._owners.item)
+
+        command, flags = server_command(program_path or self._options.program), server_flags(request, tls, attach)
+        if flags or directory is not None or _has_server_flags_in_environment():
+            process = start_program([*command, *flags], directory)
+            network = Network._for_process(process, process.stop)._create(request)
+        else:
+            network = self.servers.create_network(command, request)
+        network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
+        owner.add(network)
+        if not has_own_seed:
+            owner.seeds.add(network.seed)
+        return network
+
+
+def _has_server_flags_in_environment() -> bool:
+    return any(name.startswith("PEERSTER_NETWORK_SERVE_") and os.environ[name] for name in os.environ)

@@ -1,0 +1,100 @@
+"""Tests for the seeds of repeated tests, and for the command that replays one run."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "100")
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+
+
+def failures(result: pytest.RunResult) -> list[str]:
+    return sorted(re.findall(r"^E +AssertionError: (.*)$", result.stdout.str(), re.M))
+
+
+def replay(pytester: pytest.Pytester, result: pytest.RunResult) -> pytest.RunResult:
+    [command] = re.findall(r"command to reproduce -+\n(.*)", result.stdout.str())
+    return pytester.run("sh", "-c", f"export PEERSTER_TEST_RUNS=5 PEERSTER_DEFAULT_SEED=1; {command}")
+
+
+@pytest.mark.parametrize(
+    ("flags", "marker"),
+    [("--peerster-runs=4", ""), ("--count=2 --peerster-runs=2 -n2", ""), ("", "@pytest.mark.repeat(4)")],
+)
+def test_printed_command_replays_only_the_failed_run(pytester: pytest.Pytester, flags: str, marker: str) -> None:
+    pytester.makepyfile(f"""
+        import pytest
+
+        class TestGroup:
+            {marker}
+            @pytest.mark.parametrize("text", ["it's $HOME"])
+            def test_seed(self, peerster_network, peerster_seed, text):
+                assert peerster_network().seed == peerster_network().seed == peerster_seed
+                assert peerster_seed != 103, "unlucky"
+    """)
+    result = pytester.runpytest_inprocess(*flags.split())
+    result.assert_outcomes(passed=3, failed=1)
+    again = replay(pytester, result)
+    again.assert_outcomes(failed=1)
+    assert failures(again) == ["unlucky"]
+
+
+def test_runs_renew_module_fixtures_and_skip_unrelated_tests(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PEERSTER_TEST_RUNS", "2")
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture(scope="module")
+        def ring(peerster_network):
+            return peerster_network()
+
+        def test_seed(ring):
+            assert False, ring.seed
+
+        def test_unrelated():
+            pass
+    """)
+    result = pytester.runpytest_inprocess()
+    result.assert_outcomes(passed=1, failed=2)
+    assert failures(result) == ["100", "101"]
+
+
+def test_seeds_follow_their_precedence(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    pytester.makefile(
+        ".yaml", seeded="{topology: line, nodes: 2, seed: 5}", plain="topology: line\nnodes: 2 # , seed: 6"
+    )
+    pytester.makepyfile("""
+        def test_seeds(peerster_network):
+            options = [{"seed": 9}, {"file": "seeded.yaml"}, {"file": "plain.yaml"}]
+            assert False, [peerster_network(**each).seed for each in options]
+    """)
+    second = pytester.runpytest_inprocess("--peerster-runs=2", "-k", "run2")
+    assert failures(second) == failures(replay(pytester, second)) == ["[9, 5, 101]"]
+    monkeypatch.setenv("PEERSTER_TEST_SEED", "0")
+    fixed = pytester.runpytest_inprocess("--count=2")
+    assert failures(fixed) == ["[9, 0, 0]"] * 2
+    assert fixed.stdout.str().count("warning: every run used seed 0") == 1
+
+
+@pytest.mark.parametrize(
+    ("option", "bad", "good"), [("engine", "fast", "local"), ("seed", "-1", "0"), ("runs", "0", "1")]
+)
+def test_invalid_variable_is_an_error_unless_a_flag_overrides_it(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, option: str, bad: str, good: str
+) -> None:
+    variable = f"PEERSTER_TEST_{option.upper()}"
+    monkeypatch.setenv(variable, bad)
+    pytester.runpytest_inprocess().stderr.fnmatch_lines([f'ERROR: invalid {variable} value "{bad}": must be *'])
+    assert pytester.runpytest_inprocess(f"--peerster-{option}={good}").ret == pytest.ExitCode.NO_TESTS_COLLECTED

@@ -1,0 +1,181 @@
+"""Tests that the fixtures share a server while they keep tests isolated."""
+
+from __future__ import annotations
+
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from peerster import Network, PeersterError
+from peerster._program import Process
+from peerster.testing import StartNetwork
+
+
+def server_of(network: Network) -> Process:
+    assert network.process is not None
+    return network.process
+
+
+def test_closing_a_network_deletes_it_and_keeps_the_server(peerster_network: StartNetwork) -> None:
+    with peerster_network() as first:
+        pass
+    with pytest.raises(PeersterError, match="UNKNOWN_NETWORK"):
+        Network.open(first.address, first.name)
+    with pytest.raises(PeersterError, match="unknown topology"):
+        peerster_network("misspelled")
+    assert server_of(peerster_network()) is server_of(first)
+    for leftover_call in first.heal, first["n1"].info, first["n1"].kill:
+        with pytest.raises(PeersterError, match="CLIENT_CLOSED"):
+            leftover_call()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_idle", [True, False])
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
+def test_crashed_or_stopped_server_is_replaced(
+    peerster_network: StartNetwork, monkeypatch: pytest.MonkeyPatch, number: int, is_idle: bool
+) -> None:
+    monkeypatch.setattr("pytest_peerster._servers._RESPONSE_TIMEOUT_SECONDS", 0.5)
+    with peerster_network() as first:
+        if is_idle:
+            first.close()
+        os.kill(server_of(first).pid, number)
+    peerster_network()["n1"].send("hello")
+    assert not server_of(first).is_running
+
+
+@pytest.mark.slow
+def test_endless_call_does_not_affect_the_next_network(peerster_network: StartNetwork) -> None:
+    with ThreadPoolExecutor() as threads, peerster_network(join="n1") as hung, hung.events("packet") as events:
+        endless = threads.submit(hung.advance, 1_000_000)
+        next(events)
+    assert isinstance(endless.exception(), PeersterError)
+    network = peerster_network()
+    network["n3"].await_message(network["n1"].send("hello"))
+
+
+@pytest.mark.slow
+def test_changed_environment_applies_only_while_it_is_set(peerster_network: StartNetwork) -> None:
+    before = peerster_network()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("NODE_OPTIONS", "--no-warnings")
+        during = peerster_network()
+    assert server_of(during) not in (server_of(before), server_of(peerster_network()))
+    before["n1"].send("a retired server keeps its networks")
+    before.close()
+    assert not server_of(before).is_running
+
+
+@pytest.mark.slow
+def test_interrupted_creation_leaves_no_network(peerster_network: StartNetwork) -> None:
+    def interrupt(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    with peerster_network() as first:
+        with pytest.MonkeyPatch.context() as patch, pytest.raises(KeyboardInterrupt):
+            patch.setattr(Network, "_bind", interrupt)
+            peerster_network()
+        assert Network.open(first.address).name == first.name  # Fails if the server has a second network.
+    assert not server_of(first).is_running
+
+
+@pytest.mark.slow
+def test_seed_gives_the_same_run_on_a_used_and_a_new_server(peerster_network: StartNetwork, tmp_path: Path) -> None:
+    def trace(network: Network) -> list[object]:
+        for node in network:
+            node.send("hello")
+        network.await_converged()
+        return [network.advance(0), *(message.origin for node in network for message in node.messages())]
+
+    other = trace(peerster_network(seed=1, loss=0.3))
+    shared, dedicated = peerster_network(seed=2, loss=0.3), peerster_network(seed=2, loss=0.3, directory=tmp_path)
+    assert server_of(shared) is not server_of(dedicated)
+    assert trace(shared) == trace(dedicated) != other
+
+
+@pytest.mark.slow
+def test_suite_leaves_no_download_directory_or_process(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    pytester.makepyfile("""
+        import os
+        from pathlib import Path
+
+        def test_download(peerster_network):
+            network = peerster_network("line", nodes=2, engine="local")
+            temporary = Path(os.environ["TMPDIR"])
+            assert not list(temporary.rglob("copy.txt"))
+            network["n1"].await_message(network["n2"].send("hello"))
+            network["n1"].download(network["n2"].share(b"a", "a.txt").metahash, "copy.txt", sources="n2").result()
+            assert list(temporary.rglob("copy.txt"))
+            Path("pid").write_text(str(network.process.pid))
+    """)
+    pytester.runpytest_inprocess("--peerster-runs=2").assert_outcomes(passed=2)
+    assert not list(tmp_path.rglob("_Downloads"))
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(Path("pid").read_text()), 0)
+
+
+@pytest.mark.slow
+def test_report_omits_the_server_output_of_earlier_tests(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        def test_that_fails(peerster_network, peerster_seed):
+            with open(f"/proc/{peerster_network().process.pid}/fd/1", "w") as server_output:
+                print("server line", peerster_seed, file=server_output)
+            assert False
+    """)
+    result = pytester.runpytest_inprocess("--peerster-runs=2")
+    assert len([line for line in result.outlines if line.startswith("server line")]) == 2
+
+
+@pytest.mark.slow
+def test_network_of_a_module_fixture_lives_as_long_as_the_fixture(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(
+        test_a="""
+            import pytest
+
+            @pytest.fixture(scope="module")
+            def ring(peerster_network):
+                network = peerster_network()
+                yield network
+                network["n1"].send("during teardown")
+
+            def test_send(ring):
+                ring["n1"].send("from the first test")
+
+            def test_that_fails(ring):
+                assert False
+        """,
+        test_b="""
+            import peerster
+
+            def test_only_one_network_exists(peerster_network):
+                assert peerster.Network.open(peerster_network().address).name == "test-2"
+        """,
+    )
+    result = pytester.runpytest_inprocess()
+    result.assert_outcomes(passed=2, failed=1)
+    result.stdout.fnmatch_lines(["CLIENT MESSAGE from the first test"])
+
+
+@pytest.mark.slow
+def test_hypothesis_frees_each_network_and_reports_the_minimal_example(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        import peerster
+        from hypothesis import given, settings, strategies
+
+        @settings(deadline=None)
+        @given(strategies.integers(0, 20))
+        def test_that_fails(peerster_network, number):
+            network = peerster_network(nodes=1)
+            peerster.Network.open(network.address).close()  # Fails if the server has a second network.
+            network["n1"].send(str(number))
+            assert number < 7
+    """)
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(failed=1)
+    assert [line for line in result.outlines if line.startswith("CLIENT MESSAGE")] == ["CLIENT MESSAGE 7"]
