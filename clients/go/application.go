@@ -60,7 +60,7 @@ func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.No
 // first snapshot is not missed. It fails with reason INVALID_STATE if the node runs without membership.
 func (a *Application) OnMemberChange(handler func(ctx context.Context, update *pb.WatchMembersResponse) error) error {
 	if !a.hasMembership {
-		message := fmt.Sprintf("node %s runs without membership: create the network with SelfOrganizing, or start the node with --join or --membership", a.Name())
+		message := fmt.Sprintf("node %s runs without membership: create the network with WithJoin, or start the node with --join or --membership", a.Name())
 		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
 	}
 	a.onMemberChange = append(a.onMemberChange, handler)
@@ -90,7 +90,7 @@ func (s *slot) newRandom(seed uint64, name string) *rand.Rand {
 }
 
 // StartApplication runs an application on the named nodes, or on all current nodes if no name is given. Names can be
-// the ranges and patterns of [Select].
+// ranges and patterns, as described for [Network].
 //
 // The loop calls start at every start of a node. The function registers handlers and timers on app, and returns the
 // instance, which is the application's state on that node. The applications of all nodes that are up have started when

@@ -27,7 +27,7 @@ func expectTimeout(t *testing.T, err error, text string) {
 
 func TestIdleLoopNeitherFailsNorAdvancesClock(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
 	watch := must(network.Node("n2").Watch(ctx, peerster.WithStallTimeout(shortStall)))(t)
 	defer watch.Close()
 	var text string
@@ -51,7 +51,7 @@ func TestIdleLoopNeitherFailsNorAdvancesClock(t *testing.T) {
 
 func TestLoopFailsIfItsMessageNeedsClock(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 3))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 3))
 	watch := must(network.Node("n3").Watch(ctx, peerster.WithStallTimeout(shortStall)))(t)
 	defer watch.Close()
 	must(network.Node("n1").Send(ctx, "hello"))(t)
@@ -62,7 +62,7 @@ func TestLoopFailsIfItsMessageNeedsClock(t *testing.T) {
 
 func TestTimeoutIsRealTimeInLoopAndVirtualTimeInNext(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
 	watch := must(network.Node("n2").Watch(ctx, peerster.WithTimeout(200*time.Millisecond)))(t)
 	defer watch.Close()
 	_, err := readInLoop(watch)

@@ -22,32 +22,49 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/peerster/peerster/clients/go/internal/config"
 )
 
-// WithTLS returns a dial option that enables TLS. The directory must contain ca.pem, client.pem and client-key.pem,
-// copied from the server's --tls directory. With a token, only ca.pem is required. An empty directory name
-// disables TLS. The default is $PEERSTER_TLS.
-func WithTLS(directory string) grpc.DialOption { return tlsOption{directory: directory} }
+// ConnectOption configures the connection of [Connect], [OpenNetwork] or [StartNetwork].
+type ConnectOption func(*config.Connection)
 
-// WithToken returns a dial option that sends a bearer token from the server's --token-file with every call. If the
-// token is empty, no token is sent. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
-func WithToken(token string) grpc.DialOption { return tokenOption{token: token} }
-
-type tlsOption struct {
-	grpc.EmptyDialOption
-	directory string
+// Apply implements [NetworkOption].
+func (option ConnectOption) Apply(c *config.Network) error {
+	option(&c.Connection)
+	return nil
 }
 
-// tokenOption holds either a token or the path of a token file.
-type tokenOption struct {
-	grpc.EmptyDialOption
-	token, file string
+func configureConnection(options ...ConnectOption) (c config.Connection) {
+	for _, option := range options {
+		option(&c)
+	}
+	return c
+}
+
+// WithTLS enables TLS. The directory must contain ca.pem, client.pem and client-key.pem, copied from the server's --tls
+// directory. With a token, only ca.pem is required. An empty directory name disables TLS. The default is $PEERSTER_TLS.
+//
+// [StartNetwork] ignores the variable. It passes the directory to the new server, which creates missing certificates.
+func WithTLS(directory string) ConnectOption {
+	return func(c *config.Connection) { c.TLS = &directory }
+}
+
+// WithToken sends a bearer token from the server's --token-file with every call. If the token is empty, no token is
+// sent. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
+func WithToken(token string) ConnectOption {
+	return func(c *config.Connection) { c.Token = &token }
+}
+
+// WithDialOptions passes options to [grpc.NewClient], for example interceptors. They override the client's defaults.
+func WithDialOptions(options ...grpc.DialOption) ConnectOption {
+	return func(c *config.Connection) { c.DialOptions = append(c.DialOptions, options...) }
 }
 
 // credentialOptions converts WithTLS, WithToken and their environment variables to gRPC dial options. It fails with
 // reason INVALID_CREDENTIALS.
-func credentialOptions(options []grpc.DialOption) ([]grpc.DialOption, error) {
-	directory, token, err := resolveCredentials(options)
+func credentialOptions(c config.Connection) ([]grpc.DialOption, error) {
+	directory, token, err := resolveCredentials(c)
 	if err != nil {
 		return nil, err
 	}
@@ -67,15 +84,16 @@ func credentialOptions(options []grpc.DialOption) ([]grpc.DialOption, error) {
 }
 
 // resolveCredentials returns the TLS directory and the token. Options override environment variables.
-func resolveCredentials(options []grpc.DialOption) (directory, token string, err error) {
+func resolveCredentials(c config.Connection) (directory, token string, err error) {
 	directory, file := os.Getenv("PEERSTER_TLS"), os.Getenv("PEERSTER_TOKEN_FILE")
-	for _, option := range options {
-		switch option := option.(type) {
-		case tlsOption:
-			directory = option.directory
-		case tokenOption:
-			token, file = option.token, option.file
-		}
+	if c.TLS != nil {
+		directory = *c.TLS
+	}
+	if c.Token != nil {
+		return directory, *c.Token, nil
+	}
+	if c.TokenFile != nil {
+		file = *c.TokenFile
 	}
 	if file != "" {
 		token, err = readToken(file)
@@ -83,15 +101,15 @@ func resolveCredentials(options []grpc.DialOption) (directory, token string, err
 	return directory, token, err
 }
 
-// credentialsFor returns the dial options for a process that this client started, based on its ready line. They
+// credentialsFor returns the credentials for a process that this client started, based on its ready line. They
 // override the environment variables, which are meant for other servers.
-func credentialsFor(ready map[string]any) []grpc.DialOption {
+func credentialsFor(ready map[string]any) ConnectOption {
 	directory, _ := ready["tls"].(string)
 	file, _ := ready["tokenFile"].(string)
 	if directory != "" {
 		file = "" // The client certificate already has every scope.
 	}
-	return []grpc.DialOption{WithTLS(directory), tokenOption{file: file}}
+	return func(c *config.Connection) { c.TLS, c.TokenFile = &directory, &file }
 }
 
 // bearer sends a bearer token with every call.
@@ -182,10 +200,13 @@ func invalidCredentials(cause error, format string, args ...any) error {
 const maxMessageBytes = 64 << 20
 
 // dial creates a connection that is established on the first call. The caller's options override the defaults.
-func dial(address string, options []grpc.DialOption) (*grpc.ClientConn, error) {
+func dial(address string, c config.Connection) (*grpc.ClientConn, error) {
+	if err := checkRealTime(); err != nil {
+		return nil, err
+	}
 	reconnect := backoff.DefaultConfig
 	reconnect.BaseDelay, reconnect.MaxDelay = minBackoff, maxBackoff
-	resolved, err := credentialOptions(options)
+	resolved, err := credentialOptions(c)
 	if err != nil {
 		return nil, err
 	}
@@ -194,20 +215,28 @@ func dial(address string, options []grpc.DialOption) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepAliveInterval, Timeout: keepAliveTimeout}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
 		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
-		grpc.WithChainUnaryInterceptor(explainDeadline),
+		grpc.WithChainUnaryInterceptor(requireRealTime, explainDeadline),
+		grpc.WithChainStreamInterceptor(requireRealTimeForStream),
 	}
-	connection, err := grpc.NewClient("passthrough:///"+address, slices.Concat(defaults, resolved, options)...)
+	connection, err := grpc.NewClient("passthrough:///"+address, slices.Concat(defaults, resolved, c.DialOptions)...)
 	return connection, wrap(err)
 }
 
-// withTarget adds the metadata that routes a call to a node of a network. Empty names are omitted. Names are
-// percent-encoded because metadata must be ASCII.
-func withTarget(ctx context.Context, node, network string) context.Context {
-	if node != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "peerster-node", url.PathEscape(node))
-	}
-	if network != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "peerster-network", url.PathEscape(network))
-	}
-	return ctx
+// nodeConnection routes calls on a network's connection to one node.
+type nodeConnection struct {
+	network *Network
+	node    string
+}
+
+func (c nodeConnection) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	return c.network.connection.Invoke(c.withTarget(ctx), method, request, response, options...)
+}
+
+func (c nodeConnection) NewStream(ctx context.Context, stream *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	return c.network.connection.NewStream(c.withTarget(ctx), stream, method, options...)
+}
+
+// withTarget adds the routing metadata. Names are percent-encoded because metadata must be ASCII.
+func (c nodeConnection) withTarget(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "peerster-node", url.PathEscape(c.node), "peerster-network", url.PathEscape(c.network.name))
 }

@@ -17,7 +17,7 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-func TestConnectNetworkAppliesDialOptions(t *testing.T) {
+func TestOpenNetworkAppliesDialOptions(t *testing.T) {
 	t.Parallel()
 	var called []string
 	note := grpc.WithUnaryInterceptor(func(
@@ -26,8 +26,9 @@ func TestConnectNetworkAppliesDialOptions(t *testing.T) {
 		called = append(called, method)
 		return invoke(ctx, method, request, response, connection, options...)
 	})
-	created := createNetwork(t, peerster.Topology("line", 1))
-	network := must(peerster.ConnectNetwork(created.Address(), created.Name(), note))(t)
+	created := createNetwork(t, peerster.WithTopology("line", 1))
+	network := must(peerster.OpenNetwork(testContext(t), created.Address(), created.Name(), peerster.WithDialOptions(note)))(t)
+	called = nil
 	defer network.Close()
 	must(network.Node("n1").Info(testContext(t)))(t)
 	if len(called) != 1 || called[0] != pb.NodeService_GetNode_FullMethodName {

@@ -1,10 +1,10 @@
 // Package peerster is the Go client for Peerster gossip nodes and networks.
 //
-// [StartNetwork] and [StartNode] start the peerster program and connect to it. [ConnectNetwork] and [Connect] connect
+// [StartNetwork] and [StartNode] start the peerster program and connect to it. [OpenNetwork] and [Connect] connect
 // to a server that is already running. In tests, use package peerstertest, which also stops the nodes when the test
 // ends.
 //
-//	network, err := peerster.StartNetwork(ctx, peerster.Topology("ring", 5))
+//	network, err := peerster.StartNetwork(ctx, peerster.WithTopology("ring", 5))
 //	if err != nil {
 //		return err
 //	}
@@ -12,7 +12,7 @@
 //	if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 //		return err
 //	}
-//	return network.AwaitConverged(ctx, time.Minute)
+//	return network.AwaitConverged(ctx)
 //
 // # Finding the program
 //
@@ -28,8 +28,9 @@
 //
 // # Time
 //
-// A context deadline is always real time. A timeout parameter is network time, which is virtual on the emulated engine.
+// A context deadline is always real time. [WithTimeout] sets network time, which is virtual on the emulated engine.
 // By default, virtual time advances only while a call waits, for example [Network.AwaitConverged].
+// Inside a testing/synctest bubble, calls fail with reason UNSUPPORTED.
 //
 // # Applications
 //

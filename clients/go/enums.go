@@ -11,7 +11,10 @@ import (
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// Engines, for the Engine field of a CreateNetworkRequest.
+// Engine identifies how the nodes of a network run.
+type Engine = npb.NetworkEngine
+
+// Engines, for [WithEngine].
 const (
 	// EngineEmulated runs the nodes deterministically in virtual time.
 	EngineEmulated = npb.NetworkEngine_NETWORK_ENGINE_EMULATED
@@ -23,7 +26,41 @@ const (
 	EngineAttached = npb.NetworkEngine_NETWORK_ENGINE_ATTACHED
 )
 
-// Node states, as returned by [Node.State] and [Network.NodeStatuses].
+// ProgramInterface identifies how an external program communicates with the network.
+type ProgramInterface = npb.ProgramInterface
+
+// Interfaces, for [ExternalProgram].
+const (
+	// InterfaceSockets uses UDP sockets, in real time.
+	InterfaceSockets = npb.ProgramInterface_PROGRAM_INTERFACE_SOCKETS
+	// InterfaceStdio uses standard input and output, in virtual time.
+	InterfaceStdio = npb.ProgramInterface_PROGRAM_INTERFACE_STDIO
+	// InterfaceMaelstrom uses the Maelstrom protocol.
+	InterfaceMaelstrom = npb.ProgramInterface_PROGRAM_INTERFACE_MAELSTROM
+)
+
+// NetworkEventKind is the type of an event in a network.
+type NetworkEventKind = npb.NetworkEventKind
+
+// Event kinds, for [WithKinds].
+const (
+	// EventPacket means that a node sent a datagram.
+	EventPacket = npb.NetworkEventKind_NETWORK_EVENT_KIND_PACKET
+	// EventAccepted means that a node accepted a new rumor.
+	EventAccepted = npb.NetworkEventKind_NETWORK_EVENT_KIND_ACCEPTED
+	// EventNode means that a node was added, killed, restarted, paused, resumed or removed.
+	EventNode = npb.NetworkEventKind_NETWORK_EVENT_KIND_NODE
+	// EventLink means that a link was added or removed.
+	EventLink = npb.NetworkEventKind_NETWORK_EVENT_KIND_LINK
+	// EventFault means that a fault was injected or healed.
+	EventFault = npb.NetworkEventKind_NETWORK_EVENT_KIND_FAULT
+	// EventTrace means that a node emitted a protocol event.
+	EventTrace = npb.NetworkEventKind_NETWORK_EVENT_KIND_TRACE
+	// EventMember means that a member changed in a node's member list.
+	EventMember = npb.NetworkEventKind_NETWORK_EVENT_KIND_MEMBER
+)
+
+// Node states, as returned by [Network.NodeStatuses].
 const (
 	// NodeUp is the state of a running node.
 	NodeUp = npb.NodeState_NODE_STATE_UP
@@ -87,7 +124,7 @@ const (
 	ReasonForgotten = pb.MemberChangeReason_MEMBER_CHANGE_REASON_FORGOTTEN
 )
 
-// Built-in dissemination strategies, for the Strategy field of a request. See docs/guides/custom-strategies.md.
+// Built-in dissemination strategies, for [WithStrategy]. See docs/guides/custom-strategies.md.
 const (
 	// StrategyTree sends rumors along broadcast trees. It is the default.
 	StrategyTree = "tree"
@@ -107,7 +144,7 @@ const (
 	OutcomeInvalid = npb.Outcome_OUTCOME_INVALID
 )
 
-var engines = map[string]npb.NetworkEngine{
+var engines = map[string]Engine{
 	"emulated":  EngineEmulated,
 	"local":     EngineLocal,
 	"processes": EngineProcesses,
@@ -116,7 +153,7 @@ var engines = map[string]npb.NetworkEngine{
 
 // ParseEngine returns the engine with the given name: "emulated", "local", "processes" or "attached". An empty name
 // returns the zero value, which lets the server choose. Any other name is an INVALID_REQUEST error.
-func ParseEngine(name string) (npb.NetworkEngine, error) {
+func ParseEngine(name string) (Engine, error) {
 	engine, known := engines[name]
 	if !known && name != "" {
 		message := fmt.Sprintf("invalid engine %q: must be emulated, local, processes or attached", name)

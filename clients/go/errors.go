@@ -95,6 +95,14 @@ func (e *Error) IsTransient() bool {
 	return false
 }
 
+func unsupported(format string, args ...any) error {
+	return &Error{Code: codes.Unimplemented, Reason: ReasonUnsupported, Message: fmt.Sprintf(format, args...)}
+}
+
+func invalidRequest(format string, args ...any) error {
+	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: fmt.Sprintf(format, args...)}
+}
+
 // wrap converts a non-nil error to an *Error.
 func wrap(err error) error {
 	if err == nil {

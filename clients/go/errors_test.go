@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"net"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -47,17 +47,24 @@ func TestErrorMatchesContextErrors(t *testing.T) {
 	if _, err := node.Info(canceled); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v", err)
 	}
-	if err := node.AwaitRumors(testContext(t), peerster.VersionVector{"absent": 2}, time.Millisecond); errors.Is(err, context.DeadlineExceeded) {
+	if err := node.AwaitRumors(testContext(t), peerster.VersionVector{"absent": 2}, peerster.WithTimeout(time.Millisecond)); errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("server error %v matches context.DeadlineExceeded", err)
 	}
 }
 
 func TestDeadlineErrorIncludesRetryAdvice(t *testing.T) {
 	t.Parallel()
-	silent := must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	defer silent.Close()
-	network := must(peerster.ConnectNetwork(silent.Addr().String(), "net1"))(t)
-	defer network.Close()
+	isSilent := false
+	silence := grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption,
+	) error {
+		if isSilent {
+			<-ctx.Done()
+		}
+		return invoke(ctx, method, request, response, connection, options...)
+	})
+	network := createNetwork(t, peerster.WithDialOptions(silence))
+	isSilent = true
 	calls := map[string]func(context.Context) error{
 		"GetReport received no response within 50ms": func(ctx context.Context) error { _, err := network.Report(ctx); return err },
 		"CrashNodes received no response within 50ms; the call may still take effect: it is safe to retry": func(ctx context.Context) error {

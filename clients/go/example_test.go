@@ -17,7 +17,7 @@ import (
 // This example publishes a message in an emulated ring of ten nodes and reads it at another node.
 func ExampleStartNetwork() {
 	ctx := context.Background()
-	network, err := peerster.StartNetwork(ctx, peerster.Topology("ring", 10))
+	network, err := peerster.StartNetwork(ctx, peerster.WithTopology("ring", 10))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func ExampleStartNetwork() {
 	if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 		log.Fatal(err)
 	}
-	if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+	if err := network.AwaitConverged(ctx); err != nil {
 		log.Fatal(err)
 	}
 	for message, err := range network.Node("n6").Messages(ctx, nil) {
@@ -40,7 +40,7 @@ func ExampleStartNetwork() {
 // This example isolates one node, which prevents convergence until the partition is healed.
 func ExampleNetwork_Partition() {
 	ctx := context.Background()
-	network, err := peerster.StartNetwork(ctx, peerster.Topology("line", 3))
+	network, err := peerster.StartNetwork(ctx, peerster.WithTopology("line", 3))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -52,12 +52,12 @@ func ExampleNetwork_Partition() {
 	if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 		log.Fatal(err)
 	}
-	err = network.AwaitConverged(ctx, 5*time.Second)
+	err = network.AwaitConverged(ctx, peerster.WithTimeout(5*time.Second))
 	fmt.Println(peerster.ReasonOf(err))
 	if err := network.Heal(ctx, cut); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(network.AwaitConverged(ctx, time.Minute))
+	fmt.Println(network.AwaitConverged(ctx))
 	// Output:
 	// TIMED_OUT
 	// <nil>
@@ -108,16 +108,16 @@ func ExampleError() {
 
 // This example grades nodes by checking that every message is delivered.
 func ExampleGrade() {
-	request := peerster.Topology("ring", 5) // Set request.Program to grade an external program.
-	result, err := peerster.Grade(context.Background(), request, func(ctx context.Context, network *peerster.Network) ([]string, error) {
-		texts, err := network.SendFromAll(ctx)
+	// Add the option WithExternal to grade an external program.
+	result, err := peerster.Grade(context.Background(), func(ctx context.Context, network *peerster.Network) ([]string, error) {
+		texts, err := peerster.SendFromAll(ctx, network)
 		if err != nil {
 			return nil, err
 		}
-		if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+		if err := network.AwaitConverged(ctx); err != nil {
 			return nil, err
 		}
-		return network.CheckDelivery(ctx, texts)
+		return peerster.CheckDelivery(ctx, network, texts)
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -129,7 +129,7 @@ func ExampleGrade() {
 // This example runs an application on three nodes. Each instance greets the others after one second of virtual time.
 func ExampleEventLoop() {
 	ctx := context.Background()
-	network, err := peerster.StartNetwork(ctx, peerster.Topology("line", 3))
+	network, err := peerster.StartNetwork(ctx, peerster.WithTopology("line", 3))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -23,7 +23,7 @@ const uploadBufferBytes = 256 << 10
 // Share fails with reason INVALID_FILE if the name is invalid or the content is empty or larger than 1 GiB. An error
 // from the reader is returned unchanged, and nothing is shared.
 func (n *Node) Share(ctx context.Context, name string, content io.Reader) (*pb.NodeFile, error) {
-	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := n.RPC.ShareFile(ctx)
 	if err != nil {
@@ -58,7 +58,7 @@ func wrapUnlessEOF(err error) error {
 // SharePath shares a file by its path relative to the node's shared directory. It fails with reason UNKNOWN_FILE if the
 // file does not exist, and with UNREADABLE_FILE if the node cannot read it.
 func (n *Node) SharePath(ctx context.Context, path string) (*pb.NodeFile, error) {
-	stream, err := n.RPC.ShareFile(n.OutgoingContext(ctx))
+	stream, err := n.RPC.ShareFile(ctx)
 	if err != nil {
 		return nil, wrap(err)
 	}
@@ -78,7 +78,7 @@ func finishUpload(stream grpc.ClientStreamingClient[pb.ShareFileRequest, pb.Shar
 // Files returns the node's shared and downloaded files, including incomplete downloads.
 func (n *Node) Files(ctx context.Context) ([]*pb.NodeFile, error) {
 	return collectPages(func(token string) ([]*pb.NodeFile, string, error) {
-		page, err := n.RPC.ListFiles(n.OutgoingContext(ctx), &pb.ListFilesRequest{PageToken: token})
+		page, err := n.RPC.ListFiles(ctx, &pb.ListFilesRequest{PageToken: token})
 		return page.GetFiles(), page.GetNextPageToken(), err
 	})
 }
@@ -86,7 +86,7 @@ func (n *Node) Files(ctx context.Context) ([]*pb.NodeFile, error) {
 // ReadFile copies the content of the file with the given metahash (64 hex digits) to writer. It fails with reason
 // UNKNOWN_FILE if the node does not have the file. An error from the writer is returned unchanged.
 func (n *Node) ReadFile(ctx context.Context, metahash string, writer io.Writer) error {
-	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := n.RPC.ReadFile(ctx, &pb.ReadFileRequest{Metahash: metahash})
 	if err != nil {
@@ -115,7 +115,7 @@ type Download struct {
 // sources are node names. Without sources, the node uses the results of its earlier searches, and the call fails with
 // reason NO_SOURCE if there are none.
 func (n *Node) Download(ctx context.Context, metahash, name string, sources ...string) (*Download, error) {
-	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
+	ctx, cancel := context.WithCancel(ctx)
 	stream, err := n.RPC.DownloadFile(ctx, &pb.DownloadFileRequest{Metahash: metahash, Name: name, Sources: sources})
 	if _, err := receiveFirst(stream, err); err != nil {
 		cancel()
@@ -127,7 +127,7 @@ func (n *Node) Download(ctx context.Context, metahash, name string, sources ...s
 // CancelDownload stops the download of the file with the given metahash. The node keeps the chunks that it has
 // received. The call fails with codes.NotFound if there is no such download.
 func (n *Node) CancelDownload(ctx context.Context, metahash string) error {
-	_, err := n.RPC.CancelDownload(n.OutgoingContext(ctx), &pb.CancelDownloadRequest{Metahash: metahash})
+	_, err := n.RPC.CancelDownload(ctx, &pb.CancelDownloadRequest{Metahash: metahash})
 	return wrap(err)
 }
 
@@ -136,7 +136,7 @@ func (n *Node) CancelDownload(ctx context.Context, metahash string) error {
 // under several names, name selects one of them, and an empty name selects all. The call fails with codes.NotFound if
 // there is no such file.
 func (n *Node) DeleteFile(ctx context.Context, metahash, name string) error {
-	_, err := n.RPC.DeleteFile(n.OutgoingContext(ctx), &pb.DeleteFileRequest{Metahash: metahash, Name: name})
+	_, err := n.RPC.DeleteFile(ctx, &pb.DeleteFileRequest{Metahash: metahash, Name: name})
 	return wrap(err)
 }
 
@@ -171,10 +171,10 @@ func (d *Download) Wait() (*pb.NodeFile, error) {
 	return d.file, nil
 }
 
-// Search tracks a file search that runs on a node. The search continues if the context is canceled; use
-// [Node.FollowSearch] to resume tracking it. A Search is not safe for concurrent use.
+// Search tracks a file search that runs on a node. The search continues if the context is canceled.
+// A Search is not safe for concurrent use.
 type Search struct {
-	// ID identifies the search in Node.FollowSearch and Node.CancelSearch.
+	// ID identifies the search in the SearchFiles and CancelSearch RPCs.
 	ID     uint32
 	stream grpc.ServerStreamingClient[pb.SearchFilesResponse]
 	cancel context.CancelFunc
@@ -188,19 +188,14 @@ type Search struct {
 // Search fails with codes.InvalidArgument if there are no keywords, and with reason TOO_MANY_SEARCHES if 64 searches
 // are running.
 func (n *Node) Search(ctx context.Context, budget uint64, keywords ...string) (*Search, error) {
-	return n.search(ctx, &pb.SearchFilesRequest{Keywords: keywords, Budget: budget})
-}
-
-// FollowSearch attaches to an existing search and replays its matches from the beginning. It fails with reason
-// UNKNOWN_SEARCH if the ID is unknown.
-func (n *Node) FollowSearch(ctx context.Context, id uint32) (*Search, error) {
-	return n.search(ctx, &pb.SearchFilesRequest{SearchId: id})
-}
-
-// CancelSearch stops a search. It fails with reason UNKNOWN_SEARCH if the ID is unknown.
-func (n *Node) CancelSearch(ctx context.Context, id uint32) error {
-	_, err := n.RPC.CancelSearch(n.OutgoingContext(ctx), &pb.CancelSearchRequest{SearchId: id})
-	return wrap(err)
+	ctx, cancel := context.WithCancel(ctx)
+	stream, err := n.RPC.SearchFiles(ctx, &pb.SearchFilesRequest{Keywords: keywords, Budget: budget})
+	first, err := receiveFirst(stream, err)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	return &Search{ID: first.GetStarted().GetSearchId(), stream: stream, cancel: cancel}, nil
 }
 
 // Matches returns a single-use iterator that yields matches until the search ends. A match is yielded again when its
@@ -225,17 +220,6 @@ func (s *Search) Matches() iter.Seq2[*pb.SearchMatch, error] {
 
 // Ended returns why the search ended and its number of full matches, or nil until [Search.Matches] has finished.
 func (s *Search) Ended() *pb.SearchEnded { return s.ended }
-
-func (n *Node) search(ctx context.Context, request *pb.SearchFilesRequest) (*Search, error) {
-	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
-	stream, err := n.RPC.SearchFiles(ctx, request)
-	first, err := receiveFirst(stream, err)
-	if err != nil {
-		cancel()
-		return nil, err
-	}
-	return &Search{ID: first.GetStarted().GetSearchId(), stream: stream, cancel: cancel}, nil
-}
 
 // receiveFirst returns the first response of a new stream, or err if opening the stream failed.
 func receiveFirst[T any](stream grpc.ServerStreamingClient[T], err error) (*T, error) {

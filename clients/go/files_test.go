@@ -68,16 +68,13 @@ func TestRelativeFlagPathUsesWorkingDirectory(t *testing.T) {
 	}
 }
 
-func TestUnknownDestinationSourceAndSearchReturnErrors(t *testing.T) {
+func TestUnknownDestinationAndSourceReturnErrors(t *testing.T) {
 	t.Parallel()
 	ctx, node := testContext(t), createNode(t)
-	if _, err := node.SendPrivate(ctx, "bob", "hello"); peerster.ReasonOf(err) != "NO_ROUTE" {
+	if _, err := node.Send(ctx, "hello", peerster.WithDestination("bob")); peerster.ReasonOf(err) != "NO_ROUTE" {
 		t.Fatalf("got %v", err)
 	}
 	if _, err := node.Download(ctx, strings.Repeat("ab", 32), "x"); peerster.ReasonOf(err) != "NO_SOURCE" {
-		t.Fatalf("got %v", err)
-	}
-	if _, err := node.FollowSearch(ctx, 7); peerster.ReasonOf(err) != "UNKNOWN_SEARCH" {
 		t.Fatalf("got %v", err)
 	}
 }

@@ -1,30 +1,32 @@
-// This file contains Grade, which runs a grading function and classifies its result.
+// This file contains Grade, which runs a grading function and classifies its result, and helpers for such functions.
 
 package peerster
 
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
-	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
 // RunResult is the outcome of a run (docs/concepts/outcomes.md), as returned by [Grade] and [Network.Result].
 type RunResult struct {
 	// Outcome is OutcomePass, OutcomeFail or OutcomeInvalid.
-	Outcome pb.Outcome
+	Outcome npb.Outcome
 	// Reasons explains an outcome other than OutcomePass, with one line per reason.
 	Reasons []string
 	// ExitCode is the value for os.Exit: 0 for PASS, 1 for FAIL and 3 for INVALID.
 	ExitCode int
 	// Result is the server's full result, including violations and their evidence.
-	Result *pb.RunResult
+	Result *npb.RunResult
 }
 
-var exitCodes = map[pb.Outcome]int{OutcomePass: 0, OutcomeFail: 1, OutcomeInvalid: 3}
+var exitCodes = map[npb.Outcome]int{OutcomePass: 0, OutcomeFail: 1, OutcomeInvalid: 3}
 
-func newRunResult(result *pb.RunResult) *RunResult {
+func newRunResult(result *npb.RunResult) *RunResult {
 	return &RunResult{Outcome: result.Outcome, Reasons: result.Reasons, ExitCode: exitCodes[result.Outcome], Result: result}
 }
 
@@ -43,14 +45,14 @@ type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 // A program that fails to build or start counts as a failure, and so does an error from run for which
 // [Error.IsNodeFailure] is true. Grade returns any other error. If the server cannot identify the node in the
 // submission, or if an overloaded machine can explain a build or start timeout, the outcome is [OutcomeInvalid].
-func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*RunResult, error) {
-	network, err := StartNetwork(ctx, request)
+func Grade(ctx context.Context, run GradeFunc, options ...NetworkOption) (*RunResult, error) {
+	network, err := StartNetwork(ctx, options...)
 	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == ReasonProgramFailed {
 		outcome := OutcomeFail
 		if e.Metadata["unclear"] != "" {
 			outcome = OutcomeInvalid
 		}
-		return newRunResult(&pb.RunResult{Outcome: outcome, Reasons: []string{err.Error()}}), nil
+		return newRunResult(&npb.RunResult{Outcome: outcome, Reasons: []string{err.Error()}}), nil
 	}
 	if err != nil {
 		return nil, err
@@ -65,3 +67,56 @@ func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc)
 	}
 	return network.Result(ctx, failures...)
 }
+
+// SendFromAll publishes the message "from NAME" at every running node, and returns the texts for [CheckDelivery].
+func SendFromAll(ctx context.Context, network *Network) ([]string, error) {
+	nodes, err := network.nodesWhere(ctx, isUp)
+	texts := make([]string, 0, len(nodes))
+	for _, node := range nodes {
+		text := "from " + node.Name()
+		if _, err := node.Send(ctx, text); err != nil {
+			return nil, err
+		}
+		texts = append(texts, text)
+	}
+	return texts, err
+}
+
+// CheckDelivery checks that every running node has exactly the rumors with the given texts, in any order. It returns
+// one line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
+func CheckDelivery(ctx context.Context, network *Network, texts []string) (failures []string, err error) {
+	nodes, err := network.nodesWhere(ctx, isUp)
+	for _, node := range nodes {
+		var delivered []string
+		for message, err := range node.Messages(ctx, &pb.MessageFilter{Kind: MessageRumor}) {
+			if err != nil {
+				return nil, err
+			}
+			if message.Gap == nil {
+				delivered = append(delivered, message.GetText())
+			}
+		}
+		if missing := subtract(texts, delivered); len(missing) > 0 {
+			failures = append(failures, node.Name()+" is missing "+strings.Join(missing, ", "))
+		}
+		if unexpected := subtract(delivered, texts); len(unexpected) > 0 {
+			failures = append(failures, node.Name()+" has unexpected messages: "+strings.Join(unexpected, ", "))
+		}
+	}
+	return failures, err
+}
+
+// subtract returns the multiset difference of texts and others, sorted.
+func subtract(texts, others []string) []string {
+	counts := map[string]int{}
+	for _, text := range others {
+		counts[text]++
+	}
+	remaining := slices.Sorted(slices.Values(texts))
+	return slices.DeleteFunc(remaining, func(text string) bool {
+		counts[text]--
+		return counts[text] >= 0
+	})
+}
+
+func isUp(node *npb.NetworkNode) bool { return node.State == NodeUp }

@@ -10,12 +10,11 @@ import (
 	"time"
 
 	"github.com/peerster/peerster/clients/go"
-	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-func grade(t *testing.T, request *pb.CreateNetworkRequest, run peerster.GradeFunc) *peerster.RunResult {
+func grade(t *testing.T, run peerster.GradeFunc, options ...peerster.NetworkOption) *peerster.RunResult {
 	t.Helper()
-	result, err := peerster.Grade(context.Background(), request, run)
+	result, err := peerster.Grade(context.Background(), run, append(options, peerster.WithTopology("line", 3))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,14 +23,14 @@ func grade(t *testing.T, request *pb.CreateNetworkRequest, run peerster.GradeFun
 
 func TestGradeCountsReportedFailuresAndTimeouts(t *testing.T) {
 	t.Parallel()
-	result := grade(t, peerster.Topology("line", 3), func(ctx context.Context, network *peerster.Network) ([]string, error) {
+	result := grade(t, func(ctx context.Context, network *peerster.Network) ([]string, error) {
 		if _, err := network.Partition(ctx, []string{"n3"}); err != nil {
 			return nil, err
 		}
-		if _, err := network.SendFromAll(ctx); err != nil {
+		if _, err := peerster.SendFromAll(ctx, network); err != nil {
 			return nil, err
 		}
-		return []string{"custom failure"}, network.AwaitConverged(ctx, 2*time.Second)
+		return []string{"custom failure"}, network.AwaitConverged(ctx, peerster.WithTimeout(2*time.Second))
 	})
 	output, hasFailure := strings.CutPrefix(result.String(), "FAIL\ncustom failure\n")
 	if result.ExitCode != 1 || !hasFailure || !strings.Contains(output, "n3") {
@@ -45,7 +44,7 @@ func TestGradeReturnsGraderErrors(t *testing.T) {
 		_, err := network.Node("n9").Send(ctx, "hello")
 		return nil, err
 	}
-	result, err := peerster.Grade(context.Background(), peerster.Topology("line", 2), run)
+	result, err := peerster.Grade(context.Background(), run)
 	if result != nil || peerster.ReasonOf(err) != "UNKNOWN_NODE" {
 		t.Fatal(result, err)
 	}
@@ -53,23 +52,21 @@ func TestGradeReturnsGraderErrors(t *testing.T) {
 
 func TestGradeRunsStdioNodeInVirtualTime(t *testing.T) {
 	t.Parallel()
-	request := peerster.Topology("line", 3)
-	request.Program = peerster.Submission("../../test/fixtures/stdio-node")
-	request.Program.Node, request.Program.ProgramInterface = "node node.mjs", pb.ProgramInterface_PROGRAM_INTERFACE_STDIO
-	result := grade(t, request, func(ctx context.Context, network *peerster.Network) ([]string, error) {
+	program := peerster.ExternalProgram{Directory: "../../test/fixtures/stdio-node", Node: "node node.mjs", Interface: peerster.InterfaceStdio}
+	result := grade(t, func(ctx context.Context, network *peerster.Network) ([]string, error) {
 		described, err := network.Info(ctx)
-		if err != nil || described.Network.Engine != pb.NetworkEngine_NETWORK_ENGINE_EMULATED {
+		if err != nil || described.Network.Engine != peerster.EngineEmulated {
 			t.Error(described, err)
 		}
-		texts, err := network.SendFromAll(ctx)
+		texts, err := peerster.SendFromAll(ctx, network)
 		if err != nil {
 			return nil, err
 		}
-		if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+		if err := network.AwaitConverged(ctx); err != nil {
 			return nil, err
 		}
-		return network.CheckDelivery(ctx, texts)
-	})
+		return peerster.CheckDelivery(ctx, network, texts)
+	}, peerster.WithExternal(program))
 	if result.String() != "PASS" {
 		t.Fatal(result)
 	}
@@ -77,18 +74,18 @@ func TestGradeRunsStdioNodeInVirtualTime(t *testing.T) {
 
 func TestCheckDeliveryReportsMissingAndUnexpectedMessages(t *testing.T) {
 	t.Parallel()
-	ctx, network := context.Background(), createNetwork(t, peerster.Topology("line", 2))
-	texts, err := network.SendFromAll(ctx)
+	ctx, network := context.Background(), createNetwork(t, peerster.WithTopology("line", 2))
+	texts, err := peerster.SendFromAll(ctx, network)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+	if err := network.AwaitConverged(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if failures, err := network.CheckDelivery(ctx, texts); err != nil || len(failures) > 0 {
+	if failures, err := peerster.CheckDelivery(ctx, network, texts); err != nil || len(failures) > 0 {
 		t.Fatal(failures, err)
 	}
-	failures, err := network.CheckDelivery(ctx, []string{"from n1", "more"})
+	failures, err := peerster.CheckDelivery(ctx, network, []string{"from n1", "more"})
 	want := []string{"n1 is missing more", "n1 has unexpected messages: from n2", "n2 is missing more", "n2 has unexpected messages: from n2"}
 	if err != nil || !slices.Equal(failures, want) {
 		t.Fatal(failures, err)
@@ -97,7 +94,7 @@ func TestCheckDeliveryReportsMissingAndUnexpectedMessages(t *testing.T) {
 
 func TestWithDurationRemovesFault(t *testing.T) {
 	t.Parallel()
-	ctx, network := context.Background(), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := context.Background(), createNetwork(t, peerster.WithTopology("line", 2))
 	fault := peerster.WithDuration(time.Second, peerster.Partition([]string{"n1"}))
 	if _, err := network.AddFaults(ctx, fault); err != nil {
 		t.Fatal(err)
@@ -105,7 +102,7 @@ func TestWithDurationRemovesFault(t *testing.T) {
 	if _, err := network.Advance(ctx, 2*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	if faults, err := network.Faults(ctx); err != nil || len(faults) > 0 {
-		t.Fatal(faults, err)
+	if info, err := network.Info(ctx); err != nil || len(info.Faults) > 0 {
+		t.Fatal(info, err)
 	}
 }

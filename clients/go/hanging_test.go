@@ -55,3 +55,19 @@ func TestWatchTimesOutIfServerHangs(t *testing.T) {
 		}
 	})
 }
+
+func TestCallsInsideSynctestBubbleFailAtOnce(t *testing.T) {
+	network := createNetwork(t)
+	synctest.Test(t, func(t *testing.T) {
+		for _, err := range []error{
+			errorOf(peerster.StartNetwork(t.Context())),
+			errorOf(peerster.StartNode(t.Context(), "alice")),
+			errorOf(peerster.Connect(network.Address())),
+			errorOf(network.Info(t.Context())),
+			errorOf(network.Watch(t.Context())),
+		} {
+			expectFailure(t, err, "UNSUPPORTED", "outside synctest.Test")
+		}
+	})
+	must(network.Info(t.Context()))(t)
+}

@@ -1,5 +1,5 @@
-// This file implements killing, restarting, pausing and resuming a single node. A network node delegates to its
-// server. A node from StartNode controls its own process. A node from Connect supports none of these operations.
+// This file implements killing and restarting a single node. A network node delegates to its
+// server. A node from StartNode controls its own process. A node from Connect supports neither operation.
 
 package peerster
 
@@ -16,7 +16,7 @@ import (
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// RestartOption configures [Node.Restart] and [Network.RestartWith].
+// RestartOption configures [Node.Restart].
 type RestartOption func(*restartOptions)
 
 type restartOptions struct{ keepMemory bool }
@@ -39,7 +39,7 @@ func memoryFor(options []RestartOption) npb.NodeMemory {
 }
 
 // Kill stops the node abruptly, as a crash does. A process from [StartNode] receives SIGKILL. Killing a node that is
-// already down has no effect.
+// already down is an INVALID_STATE error.
 //
 // Kill fails with reason UNSUPPORTED for a node from [Connect]. Use [Node.Shutdown] to stop such a node.
 func (n *Node) Kill(ctx context.Context) error {
@@ -47,7 +47,10 @@ func (n *Node) Kill(ctx context.Context) error {
 	case n.network != nil:
 		return n.network.Kill(ctx, n.Name())
 	case n.process != nil:
-		n.process.current().Kill()
+		if !n.process.current().Kill() {
+			message := fmt.Sprintf("cannot kill %v: its process has already exited; call Restart first", n)
+			return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
+		}
 		return nil
 	}
 	return unsupported("cannot kill %v: only nodes in a network or started by StartNode can be killed; use Shutdown instead", n)
@@ -64,13 +67,14 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	memory := memoryFor(options)
 	switch {
 	case n.network != nil:
-		request := &npb.RestartNodesRequest{Network: n.network.name, Nodes: Select(n.Name()), Memory: memory}
-		_, err := n.network.RPC.RestartNodes(ctx, request)
-		return wrap(err)
+		return n.network.restart(ctx, memory, []string{n.Name()})
 	case n.process == nil:
 		return unsupported("cannot restart %v: only nodes in a network or started by StartNode can be restarted", n)
 	case memory == npb.NodeMemory_NODE_MEMORY_KEPT:
 		return unsupported("cannot restart %v with KeepMemory: a process loses its in-memory state when it is killed; start the node with --data=DIR instead", n)
+	}
+	if err := checkRealTime(); err != nil {
+		return err
 	}
 	if err := n.process.restart(ctx); err != nil {
 		return err
@@ -83,34 +87,6 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	return wrap(err)
 }
 
-// Pause suspends a network node until [Node.Resume] is called. It fails with reason UNSUPPORTED for a standalone
-// node, and with INVALID_STATE if the node is down.
-func (n *Node) Pause(ctx context.Context) error {
-	if n.network == nil {
-		return unsupported("cannot pause %v: it is not part of a network", n)
-	}
-	return n.network.Pause(ctx, n.Name())
-}
-
-// Resume continues a paused network node. It fails with reason UNSUPPORTED for a standalone node, and with
-// INVALID_STATE if the node is down.
-func (n *Node) Resume(ctx context.Context) error {
-	if n.network == nil {
-		return unsupported("cannot resume %v: it is not part of a network", n)
-	}
-	return n.network.Resume(ctx, n.Name())
-}
-
-// State returns the state of a network node: [NodeUp], [NodePaused] or [NodeDown]. It fails with reason UNSUPPORTED
-// for a standalone node, and with UNKNOWN_NODE if the node was removed.
-func (n *Node) State(ctx context.Context) (npb.NodeState, error) {
-	if n.network == nil {
-		return 0, unsupported("cannot get the state of %v: it is not part of a network", n)
-	}
-	node, err := n.network.findNode(ctx, n.Name())
-	return node.GetState(), err
-}
-
 // Output returns the last 200 lines that a node from [StartNode] has written to standard output and standard error
 // since it last started. It returns "" for other nodes. For a network node, use [Network.Output].
 func (n *Node) Output() string {
@@ -118,10 +94,6 @@ func (n *Node) Output() string {
 		return ""
 	}
 	return n.process.current().Output()
-}
-
-func unsupported(format string, args ...any) error {
-	return &Error{Code: codes.Unimplemented, Reason: ReasonUnsupported, Message: fmt.Sprintf(format, args...)}
 }
 
 // nodeProcess is the process of a node from StartNode, across restarts.

@@ -46,7 +46,7 @@ const (
 // On the emulated engine, the clock is paused while a handler runs, and the same seed gives the same sequence of
 // calls. The loop cannot make these things deterministic: your own goroutines, the wall clock, random numbers that do not
 // come from [Application.Random], the iteration order of maps, and real sockets. A call that waits, such as
-// [Network.Advance] or a send with MinReplicas or under backpressure, moves the clock and delays all other handlers.
+// [Network.Advance] or a send with [WithMinReplicas] or under backpressure, moves the clock and delays all other handlers.
 //
 // If a handler returns an error or panics, the run fails with reason HANDLER_FAILED. The error wraps the handler's error
 // and names the node, the network time and the seed. However, if the handler returns an [*Error] and its node has

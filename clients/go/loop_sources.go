@@ -71,7 +71,7 @@ func (s *networkSource) close() {
 	}
 }
 
-// matchNames returns the names that the patterns select, in the order of names. See Select for the syntax.
+// matchNames returns the names that the patterns select, in the order of names. See Network for the syntax.
 func matchNames(names, patterns []string) ([]string, error) {
 	isSelected := map[string]bool{}
 	for _, pattern := range patterns {

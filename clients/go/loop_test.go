@@ -16,7 +16,6 @@ import (
 
 	"github.com/peerster/peerster/clients/go"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
-	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
 func newLoop[T *peerster.Network | *peerster.Node](t *testing.T, target T) *peerster.EventLoop {
@@ -29,9 +28,7 @@ func newLoop[T *peerster.Network | *peerster.Node](t *testing.T, target T) *peer
 // createLoop returns a line of three nodes with seed 7, and a loop for that network.
 func createLoop(t *testing.T) (context.Context, *peerster.Network, *peerster.EventLoop) {
 	t.Helper()
-	request, seed := peerster.Topology("line", 3), uint64(7)
-	request.Seed = &seed
-	network := createNetwork(t, request)
+	network := createNetwork(t, peerster.WithTopology("line", 3), peerster.WithSeed(7))
 	return testContext(t), network, newLoop(t, network)
 }
 
@@ -91,13 +88,11 @@ func startChat(trace *[]string) func(context.Context, *peerster.Application) (*c
 }
 
 // runChat runs chat with packet loss, delay, a partition and a restart until all nodes agree, and returns the trace.
-func runChat(t *testing.T, engine npb.NetworkEngine, seed uint64) (trace []string) {
+func runChat(t *testing.T, engine peerster.Engine, seed uint64) (trace []string) {
 	t.Helper()
-	request := peerster.SelfOrganizing(3)
-	request.Engine, request.Seed = engine, &seed
-	ctx, network := testContext(t), createNetwork(t, request)
-	defer func() { check(t, network.Delete(ctx)) }()
-	check(t, network.AwaitConverged(ctx, time.Minute))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithEngine(engine), peerster.WithSeed(seed))
+	defer network.Close()
+	check(t, network.AwaitConverged(ctx))
 	loop := newLoop(t, network)
 	chats := must(peerster.StartApplication(ctx, loop, startChat(&trace)))(t)
 	partition := peerster.WithDuration(300*time.Millisecond, peerster.Partition([]string{"n3"}))
@@ -174,11 +169,10 @@ func TestEventLoopFollowsRestartOfStandaloneNode(t *testing.T) {
 
 func TestOverdueTimersDoNotBlockMessages(t *testing.T) {
 	t.Parallel()
-	ctx, request := testContext(t), peerster.Topology("line", 1)
-	request.Engine = peerster.EngineLocal
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 1), peerster.WithEngine(peerster.EngineLocal))
 	node := must(peerster.StartNode(ctx, "alice"))(t)
 	defer node.Close()
-	for _, loop := range []*peerster.EventLoop{newLoop(t, createNetwork(t, request)), newLoop(t, node)} {
+	for _, loop := range []*peerster.EventLoop{newLoop(t, network), newLoop(t, node)} {
 		isReceived := false
 		startWith(t, loop, func(app *peerster.Application) {
 			app.OnMessage(func(context.Context, *pb.NodeMessage) error { isReceived = true; return nil })
@@ -201,7 +195,9 @@ func TestKillInHandlerStopsApplicationAtOnce(t *testing.T) {
 	apps := startWith(t, loop, func(app *peerster.Application) {
 		app.CallLater(time.Second, func(ctx context.Context) error {
 			calls = append(calls, app.Name())
-			check(t, network.Kill(ctx, "n1", "n2"))
+			if app.Name() == "n1" {
+				check(t, network.Kill(ctx, "n1", "n2"))
+			}
 			_, err := app.Node().Send(ctx, "fails on n1")
 			return err
 		})
@@ -209,7 +205,7 @@ func TestKillInHandlerStopsApplicationAtOnce(t *testing.T) {
 	check(t, loop.RunFor(ctx, 2*time.Second))
 	expectEqual(t, calls, []string{"n1", "n3"})
 	expectEqual(t, apps.Len(), 1)
-	check(t, network.Restart(ctx, "*"))
+	check(t, network.Restart(ctx, "n1", "n2"))
 	check(t, loop.RunUntil(ctx, 0, func(context.Context) (bool, error) {
 		expectEqual(t, apps.Len(), 3)
 		return true, nil
@@ -226,8 +222,8 @@ func TestPauseHoldsTimersWithoutCatchingUp(t *testing.T) {
 			return nil
 		})
 	}, "n1")
-	loop.CallLater(1500*time.Millisecond, network.Node("n1").Pause)
-	loop.CallLater(4500*time.Millisecond, network.Node("n1").Resume)
+	loop.CallLater(1500*time.Millisecond, func(ctx context.Context) error { return network.Pause(ctx, "n1") })
+	loop.CallLater(4500*time.Millisecond, func(ctx context.Context) error { return network.Resume(ctx, "n1") })
 	check(t, loop.RunFor(ctx, 3*time.Second))
 	expectEqual(t, apps.Len(), 1)
 	check(t, loop.RunFor(ctx, 3*time.Second))
@@ -297,9 +293,8 @@ func TestRunUntilTimesOutWithSeedAndExplanation(t *testing.T) {
 
 func TestCanceledContextEndsRun(t *testing.T) {
 	t.Parallel()
-	request := peerster.Topology("line", 1)
-	request.Engine = peerster.EngineLocal
-	loop := newLoop(t, createNetwork(t, request))
+	network := createNetwork(t, peerster.WithTopology("line", 1), peerster.WithEngine(peerster.EngineLocal))
+	loop := newLoop(t, network)
 	startWith(t, loop, func(*peerster.Application) {})
 	ctx, cancel := context.WithCancel(testContext(t))
 	defer time.AfterFunc(100*time.Millisecond, cancel).Stop()

@@ -32,7 +32,7 @@ const memberPageSize = 10_000
 func (n *Node) Members(ctx context.Context, filter *pb.MemberFilter) ([]*pb.Member, error) {
 	return collectPages(func(token string) ([]*pb.Member, string, error) {
 		request := &pb.ListMembersRequest{PageSize: memberPageSize, PageToken: token, Filter: filter}
-		page, err := n.RPC.ListMembers(n.OutgoingContext(ctx), request)
+		page, err := n.RPC.ListMembers(ctx, request)
 		return page.GetMembers(), page.GetNextPageToken(), err
 	})
 }
@@ -45,7 +45,7 @@ func (n *Node) Members(ctx context.Context, filter *pb.MemberFilter) ([]*pb.Memb
 // within 10 seconds of network time (longer if failure detection is slow) or before the context's deadline. The node
 // then keeps trying in the background.
 func (n *Node) Join(ctx context.Context, addresses ...string) ([]string, error) {
-	response, err := n.RPC.Join(n.OutgoingContext(ctx), &pb.JoinRequest{Addresses: addresses})
+	response, err := n.RPC.Join(ctx, &pb.JoinRequest{Addresses: addresses})
 	return response.GetReachedAddresses(), wrap(err)
 }
 
@@ -55,7 +55,7 @@ func (n *Node) Join(ctx context.Context, addresses ...string) ([]string, error) 
 // UpdateTags fails with reason INVALID_STATE if the node runs without membership, and with INVALID_REQUEST if a tag is
 // malformed or the tags would exceed 512 bytes.
 func (n *Node) UpdateTags(ctx context.Context, tags map[string]string, removeKeys ...string) (map[string]string, error) {
-	response, err := n.RPC.UpdateTags(n.OutgoingContext(ctx), &pb.UpdateTagsRequest{Tags: tags, RemoveKeys: removeKeys})
+	response, err := n.RPC.UpdateTags(ctx, &pb.UpdateTagsRequest{Tags: tags, RemoveKeys: removeKeys})
 	return response.GetTags(), wrap(err)
 }
 
@@ -65,7 +65,7 @@ func (n *Node) UpdateTags(ctx context.Context, tags map[string]string, removeKey
 // ForceLeave fails with reason INVALID_STATE if the member is alive or the node runs without membership, with
 // UNKNOWN_NODE if the node has no member with that name, and with INVALID_REQUEST if the name is malformed.
 func (n *Node) ForceLeave(ctx context.Context, name string) error {
-	_, err := n.RPC.ForceLeave(n.OutgoingContext(ctx), &pb.ForceLeaveRequest{Name: name})
+	_, err := n.RPC.ForceLeave(ctx, &pb.ForceLeaveRequest{Name: name})
 	return wrap(err)
 }
 

@@ -10,14 +10,12 @@ import (
 
 	"github.com/peerster/peerster/clients/go"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
-	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
 // createCluster returns a cluster of three nodes whose member lists are complete.
 func createCluster(t *testing.T) *peerster.Network {
 	t.Helper()
-	file := &npb.CreateNetworkRequest_NetworkFile{NetworkFile: "join: n1\nnodes: 3\nseed: 7\n"}
-	network := createNetwork(t, &npb.CreateNetworkRequest{Shape: file})
+	network := createNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithSeed(7))
 	must(network.Advance(testContext(t), 10*time.Second))(t)
 	return network
 }

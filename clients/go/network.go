@@ -3,104 +3,106 @@
 package peerster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
-	"log"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/peerster/peerster/clients/go/internal/program"
+	"github.com/peerster/peerster/clients/go/internal/config"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// Network is a client for a network of gossip nodes. Get a Network from [StartNetwork], [CreateNetwork], [OpenNetwork]
-// or [ConnectNetwork].
+// Network is a client for a network of gossip nodes. Get a Network from [StartNetwork] or [OpenNetwork].
 //
 // Durations are in network time, which is virtual on the emulated engine. Methods that take several node names also
-// accept the ranges and patterns of [Select], and fail with reason UNKNOWN_NODE if a name does not exist.
+// accept ranges and patterns. The range "n3..n7" selects n3, n7 and all nodes that were added between them. In a pattern,
+// "*" matches any characters and "?" matches one character. These methods fail with reason UNKNOWN_NODE if a name does
+// not exist, and with INVALID_REQUEST if no name is given.
+//
+// The server's notes about input that has no effect are logged as warnings with package slog.
 //
 // A Network is safe for concurrent use. Its methods return errors of type [*Error].
 type Network struct {
 	// RPC is the generated gRPC client, for RPCs that have no method here. Set Network in each request to Name().
 	RPC        npb.NetworkServiceClient
-	nodes      pb.NodeServiceClient
 	address    string
 	name       string
 	seed       uint64
-	existed    bool
-	notes      []string
+	isEmulated bool
 	connection *grpc.ClientConn
-	process    *program.Process // nil unless StartNetwork started the server
-	clients    sync.Map         // node name to *Node
-	isEmulated bool             // false if the engine is unknown
+	clients    sync.Map // node name to *Node
+	warn       func(note string)
+	release    func() error // frees what StartNetwork acquired; nil for a network from OpenNetwork
 }
 
-// ConnectNetwork returns a client for the named network on the server at address (host:port). The name may be empty if
-// the server has exactly one network. The connection is established on the first call. The caller must call
-// [Network.Close]. See [Connect] for the options and errors.
+// OpenNetwork returns a client for the named network on the running server at address (host:port). The caller must call
+// [Network.Close]. The network keeps running until [Network.Delete] is called or the server stops.
 //
-//	network, err := peerster.ConnectNetwork("127.0.0.1:10100", "board")
-func ConnectNetwork(address, name string, options ...grpc.DialOption) (*Network, error) {
-	connection, err := dial(address, options)
+// If no option describes the network, it must exist, or the call fails with reason UNKNOWN_NETWORK. The name may then be
+// empty if the server has exactly one network.
+//
+// With options such as [WithTopology], OpenNetwork creates the network if it does not exist, and generates a name if name
+// is empty. It fails like [StartNetwork], and with reason NAME_IN_USE if the network exists with different options.
+//
+//	network, err := peerster.OpenNetwork(ctx, "127.0.0.1:10100", "board", peerster.WithTopology("ring", 20))
+func OpenNetwork(ctx context.Context, address, name string, options ...NetworkOption) (*Network, error) {
+	c, err := configureNetwork(options)
 	if err != nil {
 		return nil, err
 	}
-	nodes := pb.NewNodeServiceClient(connection)
-	return &Network{RPC: npb.NewNetworkServiceClient(connection), nodes: nodes, address: address, name: name, connection: connection}, nil
+	if c.Name != "" || c.Directory != "" || len(c.ServerFlags) > 0 {
+		return nil, invalidRequest("WithName, WithDirectory and WithServerFlags apply only to StartNetwork")
+	}
+	c.Request.Name, c.Request.OpenExisting = name, name != "" || !c.HasCreationOptions
+	return connectNetwork(ctx, address, c)
 }
 
-// CreateNetwork creates a network on the running server at address (host:port). The network keeps running after
-// [Network.Close]; use [Network.Delete] to stop it. See [Connect] for the options.
-//
-// CreateNetwork fails with reason INVALID_REQUEST or INVALID_SETTING if the request is invalid, with NAME_IN_USE if the
-// name is taken, and with PROGRAM_FAILED if an external program fails to build or start.
-//
-//	network, err := peerster.CreateNetwork(ctx, "127.0.0.1:10100", peerster.Topology("ring", 5))
-func CreateNetwork(ctx context.Context, address string, request *npb.CreateNetworkRequest, options ...grpc.DialOption) (*Network, error) {
-	network, err := ConnectNetwork(address, "", options...)
+func connectNetwork(ctx context.Context, address string, c *config.Network) (*Network, error) {
+	connection, err := dial(address, c.Connection)
 	if err != nil {
 		return nil, err
 	}
-	created, err := network.RPC.CreateNetwork(ctx, request)
+	n := &Network{RPC: npb.NewNetworkServiceClient(connection), address: address, name: c.Request.Name, connection: connection, warn: c.Warn}
+	summary, err := n.findOrCreate(ctx, c)
 	if err != nil {
-		_ = network.Close()
-		return nil, wrap(err)
+		_ = connection.Close()
+		return nil, err
 	}
-	network.name, network.seed, network.existed, network.notes = created.Network.Name, created.Network.Seed, created.Existed, created.Notes
-	logNotes(created.Notes)
-	network.isEmulated = created.Network.Engine == EngineEmulated
-	return network, nil
+	n.name, n.seed, n.isEmulated = summary.Name, summary.Seed, summary.Engine == EngineEmulated
+	return n, nil
 }
 
-// OpenNetwork is like [CreateNetwork], but returns the existing network if the server already has one with this name.
-// Every field that is set in request must match the request that created that network, or the call fails with
-// codes.AlreadyExists.
-//
-// The network exists until it is deleted or the server stops.
-func OpenNetwork(ctx context.Context, address, name string, request *npb.CreateNetworkRequest, options ...grpc.DialOption) (*Network, error) {
-	openRequest := &npb.CreateNetworkRequest{}
-	proto.Merge(openRequest, request)
-	openRequest.Name, openRequest.OpenExisting = name, true
-	return CreateNetwork(ctx, address, openRequest, options...)
+func (n *Network) findOrCreate(ctx context.Context, c *config.Network) (*npb.Network, error) {
+	exists := false
+	if c.Request.OpenExisting && c.Request.Shape == nil {
+		info, err := n.Info(ctx)
+		if !c.HasCreationOptions {
+			return info.GetNetwork(), err
+		}
+		exists = err == nil
+	}
+	if !exists { // An existing network need not have the default topology.
+		completeTopology(c.Request)
+	}
+	created, err := n.RPC.CreateNetwork(ctx, c.Request)
+	n.logNotes(created.GetNotes())
+	return created.GetNetwork(), wrap(err)
 }
 
-// Existed reports whether [OpenNetwork] found an existing network instead of creating one.
-func (n *Network) Existed() bool { return n.existed }
+func (n *Network) logNotes(notes []string) {
+	for _, note := range notes {
+		n.warn(note)
+	}
+}
 
-// Notes returns the server's notes about any input that it ignored and any defaults that it applied when creating the
-// network. They are also written to the standard logger.
-func (n *Network) Notes() []string { return n.notes }
-
-// Name returns the network's name on its server. It is empty if [ConnectNetwork] was called without a name.
+// Name returns the network's name on its server.
 func (n *Network) Name() string { return n.name }
 
 // Address returns the host:port of the network server's gRPC API.
@@ -108,18 +110,21 @@ func (n *Network) Address() string { return n.address }
 
 // String returns a description such as "Network(net1 at 127.0.0.1:10100)". It makes no RPC.
 func (n *Network) String() string {
-	if n.name == "" {
-		return fmt.Sprintf("Network(%s)", n.address)
-	}
 	return fmt.Sprintf("Network(%s at %s)", n.name, n.address)
 }
 
-// Seed returns the network's random seed, or 0 for a network from [ConnectNetwork].
+// Seed returns the network's random seed.
 func (n *Network) Seed() uint64 { return n.seed }
 
-// Close closes the connection and, if [StartNetwork] started the server, stops the server and its nodes. It is safe to
-// call Close more than once.
-func (n *Network) Close() error { return closeAndStop(n.connection, n.process) }
+// Close closes the connection. Unless the network comes from [OpenNetwork], Close also stops the nodes and frees their
+// resources. It is safe to call Close more than once.
+func (n *Network) Close() error {
+	err := closeConnection(n.connection)
+	if n.release != nil {
+		return cmp.Or(n.release(), err)
+	}
+	return err
+}
 
 // Delete stops all nodes and deletes the network from its server.
 func (n *Network) Delete(ctx context.Context) error {
@@ -130,24 +135,14 @@ func (n *Network) Delete(ctx context.Context) error {
 // Node returns the client for the named node. It makes no RPC, so an unknown name is reported as UNKNOWN_NODE by the
 // first call on the result. The same name always returns the same *Node.
 func (n *Network) Node(name string) *Node {
-	node, _ := n.clients.LoadOrStore(name, &Node{RPC: n.nodes, address: n.address, name: name, network: n})
+	rpc := pb.NewNodeServiceClient(nodeConnection{network: n, node: name})
+	node, _ := n.clients.LoadOrStore(name, &Node{RPC: rpc, address: n.address, name: name, network: n})
 	return node.(*Node)
 }
 
 // Nodes returns all nodes in the order in which they were added, including nodes that are down or paused.
 func (n *Network) Nodes(ctx context.Context) ([]*Node, error) {
 	return n.nodesWhere(ctx, func(*npb.NetworkNode) bool { return true })
-}
-
-// RunningNodes returns the nodes that are neither down nor paused, in the order in which they were added.
-func (n *Network) RunningNodes(ctx context.Context) ([]*Node, error) {
-	return n.nodesWhere(ctx, func(node *npb.NetworkNode) bool { return node.State == NodeUp })
-}
-
-// Len returns the number of nodes, including nodes that are down or paused.
-func (n *Network) Len(ctx context.Context) (int, error) {
-	response, err := n.Info(ctx)
-	return int(response.GetNetwork().GetNodeCount()), err
 }
 
 func (n *Network) nodesWhere(ctx context.Context, matches func(*npb.NetworkNode) bool) ([]*Node, error) {
@@ -179,13 +174,6 @@ func (n *Network) findNode(ctx context.Context, name string) (*npb.NetworkNode, 
 // including after a restart of the client.
 func (n *Network) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	return n.Node("*").Watch(ctx, options...)
-}
-
-// Events opens a stream of the node, link, packet and fault events that match filter. A nil filter matches all events.
-// The first response confirms the subscription. The stream ends when ctx is done and does not reconnect.
-func (n *Network) Events(ctx context.Context, filter *npb.NetworkEventFilter) (npb.NetworkService_WatchNetworkClient, error) {
-	events, err := n.RPC.WatchNetwork(ctx, &npb.WatchNetworkRequest{Network: n.name, Filter: filter})
-	return events, wrap(err)
 }
 
 // SetSpeed sets the number of virtual seconds that pass per real second. At speed 0, the default, time advances as fast
@@ -223,47 +211,40 @@ func (n *Network) AddNode(ctx context.Context, name string, neighbors ...string)
 
 // Remove stops the named nodes permanently. Their names cannot be reused.
 func (n *Network) Remove(ctx context.Context, names ...string) error {
-	_, err := n.RPC.RemoveNodes(ctx, &npb.RemoveNodesRequest{Network: n.name, Nodes: Select(names...)})
+	_, err := n.RPC.RemoveNodes(ctx, &npb.RemoveNodesRequest{Network: n.name, Nodes: selectNodes(names...)})
 	return wrap(err)
 }
 
-// Kill stops the named nodes abruptly, as a crash does. Nodes that are already down are not affected.
+// Kill stops the named nodes abruptly, as a crash does. It fails with reason INVALID_STATE if a named node is
+// already down, or if no selected node would change.
 func (n *Network) Kill(ctx context.Context, names ...string) error {
-	_, err := n.RPC.CrashNodes(ctx, &npb.CrashNodesRequest{Network: n.name, Nodes: Select(names...)})
+	_, err := n.RPC.CrashNodes(ctx, &npb.CrashNodesRequest{Network: n.name, Nodes: selectNodes(names...)})
 	return wrap(err)
 }
 
-// Restart starts the named nodes again after [Network.Kill]. Like real processes, the nodes lose their in-memory state,
-// but persistent storage survives. Running nodes are not affected, so "*" restarts every node that is down. Restart
-// fails with reason INVALID_STATE if a named node is paused.
+// Restart starts the named nodes again, after killing those that are not down. Like real processes, the nodes lose their
+// in-memory state, but persistent storage survives. To keep the in-memory state, use [Node.Restart] with [KeepMemory].
 func (n *Network) Restart(ctx context.Context, names ...string) error {
 	return n.restart(ctx, memoryFor(nil), names)
 }
 
-// RestartWith is like [Network.Restart] with an option. It fails with reason UNSUPPORTED if the engine does not
-// support the option.
-//
-//	err := network.RestartWith(ctx, peerster.KeepMemory(), "n1", "n2")
-func (n *Network) RestartWith(ctx context.Context, option RestartOption, names ...string) error {
-	return n.restart(ctx, memoryFor([]RestartOption{option}), names)
-}
-
 func (n *Network) restart(ctx context.Context, memory npb.NodeMemory, names []string) error {
-	_, err := n.RPC.RestartNodes(ctx, &npb.RestartNodesRequest{Network: n.name, Nodes: Select(names...), Memory: memory})
+	_, err := n.RPC.RestartNodes(ctx, &npb.RestartNodesRequest{Network: n.name, Nodes: selectNodes(names...), Memory: memory})
 	return wrap(err)
 }
 
 // Pause suspends the named nodes until [Network.Resume] is called. Packets for a paused node are queued or dropped, as
-// in a socket buffer. Pause fails with reason INVALID_STATE if a named node is down. Pausing a node that runs in
-// its own process requires POSIX signals, so it is not available if the server runs on Windows.
+// in a socket buffer. Pause fails with reason INVALID_STATE if a named node is not up, or if no selected node is up.
+// Pausing a node that runs in its own process requires POSIX signals, which a server on Windows does not have.
 func (n *Network) Pause(ctx context.Context, names ...string) error {
-	_, err := n.RPC.PauseNodes(ctx, &npb.PauseNodesRequest{Network: n.name, Nodes: Select(names...)})
+	_, err := n.RPC.PauseNodes(ctx, &npb.PauseNodesRequest{Network: n.name, Nodes: selectNodes(names...)})
 	return wrap(err)
 }
 
-// Resume continues the named paused nodes. It fails with reason INVALID_STATE if a named node is down.
+// Resume continues the named paused nodes. It fails with reason INVALID_STATE if a named node is not paused. Resuming
+// "*" succeeds even if no node is paused.
 func (n *Network) Resume(ctx context.Context, names ...string) error {
-	_, err := n.RPC.ResumeNodes(ctx, &npb.ResumeNodesRequest{Network: n.name, Nodes: Select(names...)})
+	_, err := n.RPC.ResumeNodes(ctx, &npb.ResumeNodesRequest{Network: n.name, Nodes: selectNodes(names...)})
 	return wrap(err)
 }
 
@@ -273,26 +254,31 @@ func (n *Network) Link(ctx context.Context, a, b string) error {
 	return wrap(err)
 }
 
-// Unlink removes the link between the nodes named a and b, and removes each node from the other's peers.
+// Unlink removes the link between the nodes named a and b, and removes each node from the other's peers. It fails
+// with reason INVALID_STATE if the nodes are not linked.
 func (n *Network) Unlink(ctx context.Context, a, b string) error {
 	_, err := n.RPC.RemoveLinks(ctx, &npb.RemoveLinksRequest{Network: n.name, Links: []*npb.NetworkLink{{A: a, B: b}}})
 	return wrap(err)
 }
 
-// AddFaults injects the faults and returns their IDs for [Network.Heal]. Build faults with [Loss], [Delay],
-// [Duplication], [MTU], [Slow], [Partition] and [WithDuration]. A fault that cannot affect any packet is reported on
-// the standard logger.
-func (n *Network) AddFaults(ctx context.Context, faults ...*npb.Fault) ([]string, error) {
-	added, err := n.RPC.AddFaults(ctx, &npb.AddFaultsRequest{Network: n.name, Faults: faults})
-	logNotes(added.GetNotes())
-	return added.GetIds(), wrap(err)
-}
-
-// logNotes writes the server's notes, which report input that has no effect, to the standard logger.
-func logNotes(notes []string) {
-	for _, note := range notes {
-		log.Print("peerster: ", note)
+// AddFaults injects the faults and returns their IDs for [Network.Heal]. If any fault is invalid, none is injected. A
+// fault that cannot affect any packet is logged as a warning.
+//
+//	ids, err := network.AddFaults(ctx, peerster.Loss(0.2), peerster.Delay(time.Second, peerster.At("n1")))
+func (n *Network) AddFaults(ctx context.Context, faults ...Fault) ([]string, error) {
+	if len(faults) == 0 {
+		return nil, invalidRequest("no faults given: pass at least one fault, for example Loss(0.2)")
 	}
+	request := &npb.AddFaultsRequest{Network: n.name}
+	for _, fault := range faults {
+		if fault.err != nil {
+			return nil, fault.err
+		}
+		request.Faults = append(request.Faults, fault.message)
+	}
+	added, err := n.RPC.AddFaults(ctx, request)
+	n.logNotes(added.GetNotes())
+	return added.GetIds(), wrap(err)
 }
 
 // Partition drops all packets between the given groups of nodes, and returns the fault's ID for [Network.Heal]. Nodes
@@ -309,14 +295,6 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 	return ids[0], nil
 }
 
-// Faults returns the active faults.
-func (n *Network) Faults(ctx context.Context) ([]*npb.Fault, error) {
-	return collectPages(func(token string) ([]*npb.Fault, string, error) {
-		page, err := n.RPC.ListFaults(ctx, &npb.ListFaultsRequest{Network: n.name, PageToken: token})
-		return page.GetFaults(), page.GetNextPageToken(), err
-	})
-}
-
 // Heal removes the faults with the given IDs, or all faults if no ID is given. It fails with reason UNKNOWN_FAULT if an
 // ID never existed.
 func (n *Network) Heal(ctx context.Context, ids ...string) error {
@@ -331,58 +309,21 @@ func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Dur
 	return now.GetTime().AsDuration(), wrap(err)
 }
 
-// RunUntilDelivered runs the network until the named nodes have every rumor that vector covers, or until the timeout
-// expires. It reports whether the rumors were delivered. A timeout is not an error.
-func (n *Network) RunUntilDelivered(ctx context.Context, vector VersionVector, timeout time.Duration, names ...string) (bool, error) {
-	condition := &npb.DeliveredCondition{Nodes: Select(names...), VersionVector: fromVector(vector)}
-	request := &npb.RunUntilRequest{Network: n.name, Condition: &npb.RunUntilRequest_Delivered{Delivered: condition}, Timeout: durationpb.New(timeout)}
-	response, err := n.RPC.RunUntil(ctx, request)
-	return response.GetConditionMet(), wrap(err)
-}
-
 // AwaitConverged waits until the network has settled. Every running or paused node then has every rumor that any of
 // those nodes has, watches can deliver those rumors, and no private message is in flight. With membership, member states
 // and tags are up to date, and the nodes have found their neighbors. To wait for a condition of your application, use an
 // event loop.
 //
-// If the timeout expires, AwaitConverged fails with reason TIMED_OUT, and the error describes what has not settled.
-func (n *Network) AwaitConverged(ctx context.Context, timeout time.Duration) error {
-	_, err := n.RPC.AwaitConverged(ctx, &npb.AwaitConvergedRequest{Network: n.name, Timeout: durationpb.New(timeout)})
+// AwaitConverged fails with reason TIMED_OUT after 60 seconds of network time, or as set by [WithTimeout]. The error
+// describes what has not settled.
+func (n *Network) AwaitConverged(ctx context.Context, options ...TimeoutOption) error {
+	_, err := n.RPC.AwaitConverged(ctx, &npb.AwaitConvergedRequest{Network: n.name, Timeout: waitTimeout(networkWaitTimeout, options)})
 	return wrap(err)
-}
-
-// Explain reports whether the network has converged and, if not, which rumors are missing and why. The response
-// also lists the private messages and downloads that have not arrived.
-func (n *Network) Explain(ctx context.Context) (*npb.ExplainResponse, error) {
-	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name})
-	return explanation, wrap(err)
-}
-
-// ExplainRumor reports why one rumor has not reached one node.
-func (n *Network) ExplainRumor(ctx context.Context, rumor *npb.RumorAtNode) (*npb.ExplainResponse, error) {
-	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, Rumor: rumor})
-	return explanation, wrap(err)
-}
-
-// ExplainPrivate reports the path and outcome of the recent private messages from origin to destination. An empty name
-// matches every node.
-func (n *Network) ExplainPrivate(ctx context.Context, origin, destination string) (*npb.ExplainResponse, error) {
-	query := &npb.PrivateMessageQuery{Origin: origin, Destination: destination}
-	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, PrivateMessage: query})
-	return explanation, wrap(err)
-}
-
-// ExplainDownload reports why the named node's download of a file has stalled or failed, with one entry per source. An
-// empty metahash matches all of the node's downloads.
-func (n *Network) ExplainDownload(ctx context.Context, node, metahash string) (*npb.ExplainResponse, error) {
-	query := &npb.DownloadQuery{Node: node, Metahash: metahash}
-	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, Download: query})
-	return explanation, wrap(err)
 }
 
 // Output returns the last limit lines that the named node printed, or would print if it were a process. A limit of
 // 0 returns all retained lines. Unless the nodes are processes, Output fails with reason INVALID_STATE if the
-// network was created without MaxOutputLines.
+// network was created without [WithMaxOutputLines].
 func (n *Network) Output(ctx context.Context, node string, limit uint32) ([]string, error) {
 	list, err := n.RPC.ListOutputLines(ctx, &npb.ListOutputLinesRequest{Network: n.name, Node: node, Limit: limit})
 	return list.GetLines(), wrap(err)
@@ -404,58 +345,6 @@ func (n *Network) Result(ctx context.Context, failures ...string) (*RunResult, e
 	return newRunResult(report.GetResult()), nil
 }
 
-// SendFromAll publishes the message "from NAME" at every running node, and returns the texts for
-// [Network.CheckDelivery].
-func (n *Network) SendFromAll(ctx context.Context) ([]string, error) {
-	nodes, err := n.RunningNodes(ctx)
-	texts := make([]string, 0, len(nodes))
-	for _, node := range nodes {
-		text := "from " + node.Name()
-		if _, err := node.Send(ctx, text); err != nil {
-			return nil, err
-		}
-		texts = append(texts, text)
-	}
-	return texts, err
-}
-
-// CheckDelivery checks that every running node has exactly the rumors with the given texts, in any order. It returns
-// one line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
-func (n *Network) CheckDelivery(ctx context.Context, texts []string) (failures []string, err error) {
-	nodes, err := n.RunningNodes(ctx)
-	for _, node := range nodes {
-		var delivered []string
-		for message, err := range node.Messages(ctx, &pb.MessageFilter{Kind: MessageRumor}) {
-			if err != nil {
-				return nil, err
-			}
-			if message.Gap == nil {
-				delivered = append(delivered, message.GetText())
-			}
-		}
-		if missing := subtract(texts, delivered); len(missing) > 0 {
-			failures = append(failures, node.Name()+" is missing "+strings.Join(missing, ", "))
-		}
-		if unexpected := subtract(delivered, texts); len(unexpected) > 0 {
-			failures = append(failures, node.Name()+" has unexpected messages: "+strings.Join(unexpected, ", "))
-		}
-	}
-	return failures, err
-}
-
-// subtract returns the multiset difference of texts and others, sorted.
-func subtract(texts, others []string) []string {
-	counts := map[string]int{}
-	for _, text := range others {
-		counts[text]++
-	}
-	remaining := slices.Sorted(slices.Values(texts))
-	return slices.DeleteFunc(remaining, func(text string) bool {
-		counts[text]--
-		return counts[text] >= 0
-	})
-}
-
 // Names returns the names of the nodes, for methods that select nodes by name.
 //
 //	id, err := network.Partition(ctx, peerster.Names(alice, bob), peerster.Names(carol))
@@ -467,61 +356,9 @@ func Names(nodes ...*Node) []string {
 	return names
 }
 
-// Select returns a selection of nodes by name, for use in requests. The range "n3..n7" selects n3, n7 and all nodes
-// that were added between them. In a pattern, "*" matches any characters and "?" matches one character.
-func Select(names ...string) *npb.NodeSelection {
+func selectNodes(names ...string) *npb.NodeSelection {
 	if len(names) == 1 && names[0] == "*" {
 		return &npb.NodeSelection{All: true}
 	}
 	return &npb.NodeSelection{Names: names}
-}
-
-// WithDuration sets fault to heal automatically after the given network time, and returns the same fault.
-func WithDuration(duration time.Duration, fault *npb.Fault) *npb.Fault {
-	fault.Duration = durationpb.New(duration)
-	return fault
-}
-
-// Partition returns a fault that drops all packets between the groups. See [Network.Partition].
-func Partition(groups ...[]string) *npb.Fault {
-	selection := &npb.LinkSelection{}
-	for _, group := range groups {
-		selection.Groups = append(selection.Groups, Select(group...))
-	}
-	// In a partition, a group of all nodes gets only the nodes that no other group selects.
-	if !slices.ContainsFunc(selection.Groups, (*npb.NodeSelection).GetAll) {
-		selection.Groups = append(selection.Groups, Select("*"))
-	}
-	return &npb.Fault{Selection: selection, Kind: &npb.Fault_LinkFailure{LinkFailure: &npb.LinkFailureFault{}}}
-}
-
-// Loss returns a fault that drops each packet on every link with the given probability (0 to 1).
-func Loss(probability float64) *npb.Fault {
-	return &npb.Fault{Kind: &npb.Fault_Loss{Loss: probability}}
-}
-
-// Delay returns a fault that adds a constant delay to each packet on every link.
-func Delay(delay time.Duration) *npb.Fault {
-	return &npb.Fault{Kind: &npb.Fault_Delay{Delay: constantDelay(delay)}}
-}
-
-// Duplication returns a fault that duplicates each packet on every link with the given probability (0 to 1).
-func Duplication(probability float64) *npb.Fault {
-	return &npb.Fault{Kind: &npb.Fault_Duplication{Duplication: probability}}
-}
-
-// MTU returns a fault that drops the packets that exceed the given size on every link, like a path that drops IP
-// fragments. The size includes 28 bytes of IP and UDP headers.
-func MTU(bytes uint64) *npb.Fault {
-	return &npb.Fault{Kind: &npb.Fault_Mtu{Mtu: bytes}}
-}
-
-// Slow returns a fault that adds a delay to each packet that the named nodes send or receive.
-func Slow(delay time.Duration, names ...string) *npb.Fault {
-	slow := &npb.SlowFault{Delay: durationpb.New(delay)}
-	return &npb.Fault{Selection: &npb.LinkSelection{Senders: Select(names...)}, Kind: &npb.Fault_Slow{Slow: slow}}
-}
-
-func constantDelay(delay time.Duration) *npb.DelayFault {
-	return &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
 }

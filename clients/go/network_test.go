@@ -3,12 +3,11 @@
 package peerster_test
 
 import (
-	"context"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,23 +16,16 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// server is shared by most tests, because starting a server takes half a second and creating a network takes a few
-// milliseconds. The server exits with the test process.
-var server = sync.OnceValues(func() (*peerster.Network, error) {
-	return peerster.StartNetwork(context.Background(), peerster.Topology("line", 1))
-})
-
-func createNetwork(t *testing.T, request *pb.CreateNetworkRequest) *peerster.Network {
+// createNetwork starts a network that is emulated by default, regardless of -peerster.engine.
+func createNetwork(t *testing.T, options ...peerster.NetworkOption) *peerster.Network {
 	t.Helper()
-	network := must(peerster.CreateNetwork(testContext(t), must(server())(t).Address(), request))(t)
-	t.Cleanup(func() { _ = network.Close() })
-	return network
+	return peerstertest.StartNetwork(t, slices.Insert(options, 0, peerster.WithEngine(peerster.EngineEmulated))...)
 }
 
 // createNode returns the only node of a new emulated network.
 func createNode(t *testing.T) *peerster.Node {
 	t.Helper()
-	return createNetwork(t, peerster.Topology("line", 1)).Node("n1")
+	return createNetwork(t, peerster.WithTopology("line", 1)).Node("n1")
 }
 
 func check(t *testing.T, err error) {
@@ -45,10 +37,10 @@ func check(t *testing.T, err error) {
 
 func TestAddAndRemoveNodesAndLinks(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
 	late := must(network.AddNode(ctx, "late", "n2"))(t)
 	must(network.Node("n1").Send(ctx, "hello"))(t)
-	check(t, late.AwaitRumors(ctx, peerster.VersionVector{"n1": 1}, time.Minute))
+	check(t, late.AwaitRumors(ctx, peerster.VersionVector{"n1": 1}))
 	check(t, network.Unlink(ctx, "n2", "late"))
 	check(t, network.Link(ctx, "n1", "late"))
 	check(t, network.Remove(ctx, "n2"))
@@ -65,22 +57,114 @@ func TestAddAndRemoveNodesAndLinks(t *testing.T) {
 func TestNetworkDefaultsToTreeStrategy(t *testing.T) {
 	t.Parallel()
 	for requested, strategy := range map[string]string{"": "tree", "mongering": "mongering"} {
-		request := peerster.Topology("ring", 3)
-		request.Strategy = requested
-		if described := must(createNetwork(t, request).Info(testContext(t)))(t); described.Network.Strategy != strategy {
+		if described := must(createNetwork(t, peerster.WithStrategy(requested)).Info(testContext(t)))(t); described.Network.Strategy != strategy {
 			t.Fatalf("asked for %q, got %q", requested, described.Network.Strategy)
 		}
 	}
 }
 
-func TestAddFaultsAcceptsEveryKind(t *testing.T) {
+func TestFaultsReachServerWithTheirOptions(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("ring", 4))
-	faults := []*pb.Fault{peerster.Loss(0.1), peerster.Delay(time.Millisecond), peerster.Duplication(0.1), peerster.Slow(time.Millisecond, "n2")}
-	if ids := must(network.AddFaults(ctx, faults...))(t); len(ids) != len(faults) {
-		t.Fatalf("got ids %v", ids)
+	ctx, network := testContext(t), createNetwork(t)
+	inject := func(fault peerster.Fault) *pb.Fault {
+		check(t, network.Heal(ctx))
+		must(network.AddFaults(ctx, fault))(t)
+		return must(network.Info(ctx))(t).Faults[0]
 	}
-	check(t, network.Heal(ctx))
+	expectEqual(t, inject(peerster.Loss(0.1, peerster.At("n2"))).Selection.Senders.Names, "[n2]")
+	expectEqual(t, inject(peerster.BurstLoss(0.1, 0.2, peerster.WithStateLoss(0.3, 0.4))).GetBurstLoss().GetLossWhenBad(), 0.4)
+	expectEqual(t, inject(peerster.Delay(0, peerster.WithMaxDelay(time.Second))).GetDelay().GetUniform().Max.AsDuration(), time.Second)
+	expectEqual(t, inject(peerster.Duplication(0.1)).GetDuplication(), 0.1)
+	expectEqual(t, inject(peerster.Corruption(0.1)).GetCorruption(), 0.1)
+	expectEqual(t, inject(peerster.Bandwidth(1000, peerster.WithQueueBytes(2000))).GetBandwidth().GetQueueBytes(), 2000)
+	expectEqual(t, inject(peerster.MTU(576)).GetMtu(), 576)
+	expectEqual(t, inject(peerster.Slow(time.Second, "n2")).GetSlow().Delay.AsDuration(), time.Second)
+	partition := peerster.Partition([]string{"n1"})
+	expectEqual(t, inject(peerster.OneWay(partition)).Selection.OneWay, true)
+	expectEqual(t, inject(partition).Selection.OneWay, false)
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func TestEmptyOrIgnoredInputIsRejected(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t)
+	node, file := network.Node("n1"), filepath.Join(t.TempDir(), "net.yaml")
+	check(t, os.WriteFile(file, []byte("nodes: 2\ntopology: line\n"), 0o600))
+	open := func(options ...peerster.NetworkOption) error {
+		return errorOf(peerster.OpenNetwork(ctx, network.Address(), "", options...))
+	}
+	for name, err := range map[string]error{
+		"kill of no nodes":           network.Kill(ctx),
+		"restart of no nodes":        network.Restart(ctx),
+		"removal of no nodes":        network.Remove(ctx),
+		"no faults":                  errorOf(network.AddFaults(ctx)),
+		"zero fault":                 errorOf(network.AddFaults(ctx, peerster.Fault{})),
+		"fault at no nodes":          errorOf(network.AddFaults(ctx, peerster.Loss(1, peerster.At()))),
+		"option of another fault":    errorOf(network.AddFaults(ctx, peerster.Loss(1, peerster.WithQueueBytes(1)))),
+		"no groups":                  errorOf(network.Partition(ctx)),
+		"empty group":                errorOf(network.Partition(ctx, nil)),
+		"empty version vector":       node.AwaitRumors(ctx, nil),
+		"events at no nodes":         network.RunUntil(ctx, peerster.Involving()),
+		"zero events":                network.RunUntil(ctx, peerster.WithCount(0)),
+		"rumor without a node":       errorOf(network.Explain(ctx, peerster.ForRumor("n1", 1, ""))),
+		"empty destination":          errorOf(node.Send(ctx, "a", peerster.WithDestination(""))),
+		"private batch":              errorOf(node.SendBatch(ctx, []string{"a"}, peerster.WithDestination("n2"))),
+		"file with nodes":            open(peerster.WithFile(file), peerster.WithNodes(3)),
+		"file with delay":            open(peerster.WithFile(file), peerster.WithDelay(time.Second)),
+		"flags for a running server": open(peerster.WithServerFlags("--allow-programs")),
+	} {
+		if peerster.ReasonOf(err) != peerster.ReasonInvalidRequest {
+			t.Errorf("%s: got %v, want INVALID_REQUEST", name, err)
+		}
+	}
+	expectFailure(t, errorOf(node.Send(ctx, "\xff")), "INVALID_TEXT", "AsBinary")
+}
+
+func TestOpenNetworkCreatesOnlyWithCreationOptions(t *testing.T) {
+	t.Parallel()
+	ctx, address := testContext(t), createNetwork(t).Address()
+	expectFailure(t, errorOf(peerster.OpenNetwork(ctx, address, "board")), "UNKNOWN_NETWORK")
+	created := must(peerster.OpenNetwork(ctx, address, "board", peerster.WithNodes(3), peerster.WithSeed(7)))(t)
+	defer created.Close()
+	for _, options := range [][]peerster.NetworkOption{nil, {peerster.WithSeed(7)}} {
+		opened := must(peerster.OpenNetwork(ctx, address, "board", options...))(t)
+		expectEqual(t, opened.Seed(), 7)
+		expectEqual(t, len(must(opened.Nodes(ctx))(t)), 3)
+		check(t, opened.Close())
+	}
+	check(t, created.Delete(ctx))
+}
+
+func TestDefaultsAreRingOfFiveAndLimitedWaits(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t)
+	info := must(network.Info(ctx))(t)
+	expectEqual(t, []int{len(info.Nodes), len(info.Links)}, []int{5, 5})
+	expectFailure(t, network.Node("n2").AwaitRumors(ctx, peerster.VersionVector{"n1": 1}), "TIMED_OUT")
+	expectEqual(t, must(network.Advance(ctx, 0))(t), 10*time.Second)
+	expectFailure(t, network.RunUntil(ctx, peerster.WithKinds(peerster.EventFault)), "TIMED_OUT")
+	expectEqual(t, must(network.Advance(ctx, 0))(t), 70*time.Second)
+}
+
+func TestEventOptionsSelectEvents(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 4), peerster.WithDelay(10*time.Millisecond))
+	accepted := peerster.WithKinds(peerster.EventAccepted)
+	events := must(network.Events(ctx, accepted, peerster.Involving("n3")))(t)
+	trace := must(network.Node("n1").Events(ctx))(t)
+	must(network.Node("n1").Send(ctx, "hello"))(t)
+	check(t, network.RunUntil(ctx, accepted, peerster.WithOrigin("n1"), peerster.WithCount(2)))
+	expectEqual(t, must(network.Node("n4").VersionVector(ctx))(t)["n1"], 0)
+	for response, err := range events {
+		event := must(response, err)(t).GetBatch().Events[0]
+		expectEqual(t, []string{event.Node, event.GetAccepted().GetOrigin()}, "[n3 n1]")
+		break
+	}
+	for response, err := range trace {
+		expectEqual(t, must(response, err)(t).GetEvent() != nil, true)
+		break
+	}
 }
 
 func TestNetworkFileIncludesReferencedFiles(t *testing.T) {
@@ -88,7 +172,7 @@ func TestNetworkFileIncludesReferencedFiles(t *testing.T) {
 	directory := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(directory, "edges.txt"), []byte("ann bob\n"), 0o600))
 	check(t, os.WriteFile(filepath.Join(directory, "net.yaml"), []byte("topology: {file: edges.txt}\n"), 0o600))
-	network := createNetwork(t, peerstertest.NetworkFile(t, filepath.Join(directory, "net.yaml"), "edges.txt"))
+	network := createNetwork(t, peerster.WithFile(filepath.Join(directory, "net.yaml"), "edges.txt"))
 	if described := must(network.Info(testContext(t)))(t); described.Nodes[0].Name != "ann" {
 		t.Fatalf("got nodes %v", described.Nodes)
 	}
@@ -98,7 +182,7 @@ func TestStartNetworkStopsServerOnInvalidRequest(t *testing.T) {
 	t.Parallel()
 	address := freeAddress(t)
 	_, port, _ := net.SplitHostPort(address)
-	if _, err := peerster.StartNetwork(testContext(t), peerster.Topology("nothing", 2), "--port", port); peerster.ReasonOf(err) != "INVALID_SETTING" {
+	if _, err := peerster.StartNetwork(testContext(t), peerster.WithTopology("nothing", 2), peerster.WithServerFlags("--port", port)); peerster.ReasonOf(err) != "INVALID_SETTING" {
 		t.Fatalf("got %v", err)
 	}
 	if _, err := net.Dial("tcp", address); err == nil {
@@ -107,8 +191,8 @@ func TestStartNetworkStopsServerOnInvalidRequest(t *testing.T) {
 }
 
 func TestSelfOrganizingClusterJoinsThroughFirstNode(t *testing.T) {
-	network := createNetwork(t, peerstertest.SelfOrganizing(4))
-	check(t, network.AwaitConverged(testContext(t), time.Minute))
+	network := createNetwork(t, peerster.WithNodes(4), peerster.WithJoin("n1"))
+	check(t, network.AwaitConverged(testContext(t)))
 	if members := must(network.Node("n4").Members(testContext(t), nil))(t); len(members) != 4 {
 		t.Errorf("n4 lists %d members, want 4", len(members))
 	}

@@ -8,12 +8,9 @@ import (
 	"fmt"
 	"iter"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/peerster/peerster/clients/go/internal/program"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
@@ -24,7 +21,7 @@ import (
 // A Node is safe for concurrent use. Its methods return errors of type [*Error]. Calls to a network node fail with
 // reason CLOSED while the node is down, and with UNKNOWN_NODE if the network has no such node.
 type Node struct {
-	// RPC is the generated gRPC client, for RPCs that have no method here. Call it with [Node.OutgoingContext].
+	// RPC is the generated gRPC client, for RPCs that have no method here. Its calls are routed to this node.
 	RPC pb.NodeServiceClient
 
 	address    string
@@ -40,12 +37,12 @@ type Node struct {
 // Connect returns a client for the running node whose gRPC API listens on address (host:port). The connection is
 // established on the first call. The caller must call [Node.Close].
 //
-// The options are [WithTLS], [WithToken] and any option of [grpc.NewClient]. Connect fails with reason
+// The options are [WithTLS], [WithToken] and [WithDialOptions]. Connect fails with reason
 // INVALID_CREDENTIALS if it cannot load the certificates or the token.
 //
 //	node, err := peerster.Connect("127.0.0.1:10000")
-func Connect(address string, options ...grpc.DialOption) (*Node, error) {
-	connection, err := dial(address, options)
+func Connect(address string, options ...ConnectOption) (*Node, error) {
+	connection, err := dial(address, configureConnection(options...))
 	if err != nil {
 		return nil, err
 	}
@@ -132,15 +129,6 @@ func (n *Node) String() string {
 	return fmt.Sprintf("Node(%s at %s)", name, n.address)
 }
 
-// OutgoingContext returns ctx with the gRPC metadata that routes a call on [Node.RPC] to this node. For a standalone
-// node, it returns ctx unchanged.
-func (n *Node) OutgoingContext(ctx context.Context) context.Context {
-	if n.network == nil {
-		return ctx
-	}
-	return withTarget(ctx, n.Name(), n.network.name)
-}
-
 // Close closes the connection and, if [StartNode] started the node, stops the process. Close has no effect on a network
 // node, which shares the network's connection. It is safe to call Close more than once.
 //
@@ -149,19 +137,15 @@ func (n *Node) Close() error {
 	if n.network != nil {
 		return nil
 	}
-	err := closeAndStop(n.connection, nil)
+	err := closeConnection(n.connection)
 	if n.process != nil {
 		n.process.stop()
 	}
 	return err
 }
 
-// closeAndStop closes the connection and stops the process, which may be nil.
-func closeAndStop(connection *grpc.ClientConn, process *program.Process) error {
+func closeConnection(connection *grpc.ClientConn) error {
 	err := connection.Close()
-	if process != nil {
-		process.Stop()
-	}
 	if errors.Is(err, grpc.ErrClientConnClosing) {
 		return nil // Closing twice is not an error.
 	}
@@ -170,7 +154,7 @@ func closeAndStop(connection *grpc.ClientConn, process *program.Process) error {
 
 // Info returns the node's identity, settings and counters.
 func (n *Node) Info(ctx context.Context) (*pb.Node, error) {
-	response, err := n.RPC.GetNode(n.OutgoingContext(ctx), &pb.GetNodeRequest{})
+	response, err := n.RPC.GetNode(ctx, &pb.GetNodeRequest{})
 	if err != nil {
 		return nil, wrap(err)
 	}
@@ -184,72 +168,6 @@ func (n *Node) Info(ctx context.Context) (*pb.Node, error) {
 	return info, nil
 }
 
-// Send publishes text (1 to 8,192 bytes of UTF-8) as a rumor. It returns when this node has accepted the message. Pass
-// the response to [Node.AwaitMessage] to wait for delivery at another node.
-//
-// Send fails with reason INVALID_TEXT or TEXT_TOO_LONG if the text is invalid. Like every method that publishes, it is
-// subject to backpressure and can fail with reason BACKLOG_FULL; see [Node.SendMessage].
-func (n *Node) Send(ctx context.Context, text string) (*pb.SendMessageResponse, error) {
-	return n.SendMessage(ctx, &pb.SendMessageRequest{Payload: &pb.SendMessageRequest_Text{Text: text}})
-}
-
-// Publish publishes data (1 to 8,192 arbitrary bytes) as a binary rumor under topic, which may be empty. Readers get
-// the payload from [pb.NodeMessage.GetData], and select a topic with the Topic field of [pb.MessageFilter]. To
-// publish text under a topic, use [Node.SendMessage].
-//
-// Publish fails with reason INVALID_STATE if the node is not in a cluster, and with INVALID_REQUEST unless the topic
-// consists of at most 255 ASCII letters, digits and "._-/:". It fails like [Node.Send] if data is empty or too long.
-func (n *Node) Publish(ctx context.Context, topic string, data []byte) (*pb.SendMessageResponse, error) {
-	return n.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Payload: &pb.SendMessageRequest_Data{Data: data}})
-}
-
-// SendPrivate sends text to the node named destination. It does not wait for delivery, and the message can be lost.
-//
-// SendPrivate fails with reason NO_ROUTE if this node cannot find a route to the destination.
-func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.SendMessageResponse, error) {
-	payload := &pb.SendMessageRequest_Text{Text: text}
-	return n.SendMessage(ctx, &pb.SendMessageRequest{Payload: payload, Destination: destination})
-}
-
-// SendMessage is the general form of [Node.Send], [Node.Publish] and [Node.SendPrivate]. Set Payload to a
-// [pb.SendMessageRequest_Text] or a [pb.SendMessageRequest_Data]. Set RequestId to make retries idempotent.
-//
-// If MinReplicas is set, the call returns after that many nodes, including this node, have stored the message. It fails
-// with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too long.
-// Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message. In a cluster, the call
-// waits for missing peers, and fails with REPLICAS_UNAVAILABLE, which is safe to retry, if they do not appear in time.
-//
-// The call waits while the node's peers or its disk cannot keep up (backpressure). If Timeout or the deadline of ctx
-// comes first, it publishes nothing and fails with code ResourceExhausted and reason BACKLOG_FULL. Retry after
-// Metadata["retryAfterSeconds"].
-func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
-	sent, err := n.RPC.SendMessage(n.OutgoingContext(ctx), request)
-	return sent, wrap(err)
-}
-
-// SendBatch publishes 1 to 1,000 rumors in one call, in order and with consecutive IDs. The node accepts either all of
-// them or none. The texts must fit in 4 MiB in total. To wait for the whole batch at another node, pass the
-// response's Origin, Epoch and LastId to [Node.AwaitMessage] in a [pb.SendMessageResponse].
-//
-// SendBatch fails with reason INVALID_REQUEST if the batch is empty or too long. It fails with reason INVALID_TEXT or
-// TEXT_TOO_LONG if a text is invalid, and Metadata["index"] is then the index of that text.
-func (n *Node) SendBatch(ctx context.Context, texts []string) (*pb.BatchSendMessagesResponse, error) {
-	return n.BatchSendMessages(ctx, &pb.BatchSendMessagesRequest{Texts: texts})
-}
-
-// PublishBatch publishes binary rumors under topic, which may be empty, in one call. It has the guarantees and limits of
-// [Node.SendBatch], and fails like that method or like [Node.Publish].
-func (n *Node) PublishBatch(ctx context.Context, topic string, payloads [][]byte) (*pb.BatchSendMessagesResponse, error) {
-	return n.BatchSendMessages(ctx, &pb.BatchSendMessagesRequest{Topic: topic, Data: payloads})
-}
-
-// BatchSendMessages is the general form of [Node.SendBatch] and [Node.PublishBatch]. RequestId and MinReplicas work as
-// in [Node.SendMessage] and apply to the batch as a whole. To publish texts under a topic, set Texts and Topic.
-func (n *Node) BatchSendMessages(ctx context.Context, request *pb.BatchSendMessagesRequest) (*pb.BatchSendMessagesResponse, error) {
-	sent, err := n.RPC.BatchSendMessages(n.OutgoingContext(ctx), request)
-	return sent, wrap(err)
-}
-
 // pageSize is the largest page size that ListMessages accepts.
 const pageSize = 1_000
 
@@ -257,57 +175,53 @@ const pageSize = 1_000
 // matches all messages. The iterator fetches pages as needed and stops after yielding an error.
 func (n *Node) Messages(ctx context.Context, filter *pb.MessageFilter) iter.Seq2[*pb.NodeMessage, error] {
 	return paginate(func(token string) ([]*pb.NodeMessage, string, error) {
-		page, err := n.RPC.ListMessages(n.OutgoingContext(ctx), &pb.ListMessagesRequest{PageSize: pageSize, PageToken: token, Filter: filter})
+		page, err := n.RPC.ListMessages(ctx, &pb.ListMessagesRequest{PageSize: pageSize, PageToken: token, Filter: filter})
 		return page.GetMessages(), page.GetNextPageToken(), err
 	})
 }
 
-// AddPeer adds peer to this node's configured peers and returns the new entry. It fails like [Node.AddPeerAddress], or
-// if the peer's gossip address cannot be determined.
+// Peer identifies a peer for [Node.AddPeer] and [Node.RemovePeer]. It is a [*Node] or a [PeerAddress].
+type Peer interface {
+	resolveGossipAddress(context.Context) (string, error)
+}
+
+// PeerAddress is the gossip address (host:port) of a peer.
+type PeerAddress string
+
+func (a PeerAddress) resolveGossipAddress(context.Context) (string, error) { return string(a), nil }
+
+// AddPeer adds peer to this node's configured peers and returns the new entry. A discovered peer becomes a configured
+// peer. AddPeer fails with reason INVALID_ADDRESS if the address is malformed or is this node's own address, and with
+// TOO_MANY_PEERS if the peer limit is reached.
 //
 // In a network, AddPeer also links the two nodes, and faults apply to the new link.
-func (n *Node) AddPeer(ctx context.Context, peer *Node) (*pb.Peer, error) {
+func (n *Node) AddPeer(ctx context.Context, peer Peer) (*pb.Peer, error) {
 	address, err := peer.resolveGossipAddress(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return n.AddPeerAddress(ctx, address)
-}
-
-// AddPeerAddress adds the node with the given gossip address (host:port) to this node's configured peers and returns
-// the new entry. A discovered peer with that address becomes a configured peer.
-//
-// AddPeerAddress fails with reason INVALID_ADDRESS if the address is malformed or is this node's own address, and with
-// TOO_MANY_PEERS if the peer limit is reached.
-func (n *Node) AddPeerAddress(ctx context.Context, address string) (*pb.Peer, error) {
-	added, err := n.RPC.AddPeer(n.OutgoingContext(ctx), &pb.AddPeerRequest{Address: address})
+	added, err := n.RPC.AddPeer(ctx, &pb.AddPeerRequest{Address: address})
 	return added.GetPeer(), wrap(err)
 }
 
-// RemovePeer removes peer from this node's peers, like [Node.RemovePeerAddress].
+// RemovePeer removes peer from this node's peers. Removing an unknown peer is not an error. The node discovers the peer
+// again if the peer sends another packet.
 //
 // In a network, the link between the two nodes is removed when neither has the other as a peer. Use [Network.Unlink] to
 // disconnect them in one step.
-func (n *Node) RemovePeer(ctx context.Context, peer *Node) error {
+func (n *Node) RemovePeer(ctx context.Context, peer Peer) error {
 	address, err := peer.resolveGossipAddress(ctx)
 	if err != nil {
 		return err
 	}
-	return n.RemovePeerAddress(ctx, address)
-}
-
-// RemovePeerAddress removes the peer with the given gossip address. Removing an unknown peer is not an error. The node
-// discovers the peer again if the peer sends another packet; use [Network.Unlink] or [Network.Partition] to prevent
-// that.
-func (n *Node) RemovePeerAddress(ctx context.Context, address string) error {
-	_, err := n.RPC.RemovePeer(n.OutgoingContext(ctx), &pb.RemovePeerRequest{Address: address})
+	_, err = n.RPC.RemovePeer(ctx, &pb.RemovePeerRequest{Address: address})
 	return wrap(err)
 }
 
 // Peers returns the node's peers: first the configured peers, then the discovered peers.
 func (n *Node) Peers(ctx context.Context) ([]*pb.Peer, error) {
 	return collectPages(func(token string) ([]*pb.Peer, string, error) {
-		page, err := n.RPC.ListPeers(n.OutgoingContext(ctx), &pb.ListPeersRequest{PageToken: token})
+		page, err := n.RPC.ListPeers(ctx, &pb.ListPeersRequest{PageToken: token})
 		return page.GetPeers(), page.GetNextPageToken(), err
 	})
 }
@@ -315,7 +229,7 @@ func (n *Node) Peers(ctx context.Context) ([]*pb.Peer, error) {
 // Routes returns the node's routing table, which has the next hop for each known destination.
 func (n *Node) Routes(ctx context.Context) ([]*pb.Route, error) {
 	return collectPages(func(token string) ([]*pb.Route, string, error) {
-		page, err := n.RPC.ListRoutes(n.OutgoingContext(ctx), &pb.ListRoutesRequest{PageToken: token})
+		page, err := n.RPC.ListRoutes(ctx, &pb.ListRoutesRequest{PageToken: token})
 		return page.GetRoutes(), page.GetNextPageToken(), err
 	})
 }
@@ -326,17 +240,20 @@ type VersionVector map[string]uint32
 
 // VersionVector returns the node's current version vector.
 func (n *Node) VersionVector(ctx context.Context) (VersionVector, error) {
-	response, err := n.RPC.GetVersionVector(n.OutgoingContext(ctx), &pb.GetVersionVectorRequest{})
+	response, err := n.RPC.GetVersionVector(ctx, &pb.GetVersionVectorRequest{})
 	return toVector(response.GetVersionVector()), wrap(err)
 }
 
-// AwaitRumors waits until the node has every rumor that vector covers. The timeout is in network time, and an emulated
-// network advances during the call.
+// AwaitRumors waits until the node has every rumor that vector covers. An emulated network advances during the call.
 //
-// If the timeout expires, AwaitRumors fails with reason TIMED_OUT, and the error lists the missing origins and IDs.
-func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, timeout time.Duration) error {
-	request := &pb.AwaitRumorsRequest{VersionVector: fromVector(vector), Timeout: durationpb.New(timeout)}
-	_, err := n.RPC.AwaitRumors(n.OutgoingContext(ctx), request)
+// AwaitRumors fails with reason TIMED_OUT after 10 seconds of network time, or as set by [WithTimeout]. The error lists
+// the missing origins and IDs. An empty vector is an INVALID_REQUEST error.
+func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, options ...TimeoutOption) error {
+	if len(vector) == 0 {
+		return invalidRequest(`the version vector is empty: name the rumors to wait for, for example VersionVector{"n1": 1}`)
+	}
+	request := &pb.AwaitRumorsRequest{VersionVector: fromVector(vector), Timeout: waitTimeout(nodeWaitTimeout, options)}
+	_, err := n.RPC.AwaitRumors(ctx, request)
 	return wrap(err)
 }
 
@@ -345,10 +262,10 @@ func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, timeout ti
 //
 // Private and simple messages have no ID, so AwaitMessage fails for them with reason INVALID_REQUEST. Use [Node.Watch]
 // on the receiving node instead.
-func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, timeout time.Duration) error {
+func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, options ...TimeoutOption) error {
 	entry := &pb.VersionVectorEntry{Origin: sent.Origin, Epoch: sent.Epoch, LastId: sent.Id}
-	request := &pb.AwaitRumorsRequest{VersionVector: []*pb.VersionVectorEntry{entry}, Timeout: durationpb.New(timeout)}
-	_, err := n.RPC.AwaitRumors(n.OutgoingContext(ctx), request)
+	request := &pb.AwaitRumorsRequest{VersionVector: []*pb.VersionVectorEntry{entry}, Timeout: waitTimeout(nodeWaitTimeout, options)}
+	_, err := n.RPC.AwaitRumors(ctx, request)
 	return wrap(err)
 }
 
@@ -356,7 +273,7 @@ func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, t
 // with reason HANDOVER_FAILED if messages may be lost. [Node.Close] does not wait for a handover. To simulate a crash,
 // use [Node.Kill].
 func (n *Node) Shutdown(ctx context.Context) error {
-	_, err := n.RPC.Shutdown(n.OutgoingContext(ctx), &pb.ShutdownRequest{})
+	_, err := n.RPC.Shutdown(ctx, &pb.ShutdownRequest{})
 	return wrap(err)
 }
 

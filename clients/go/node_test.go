@@ -29,12 +29,12 @@ func TestStartNodeDefaultsToTreeStrategy(t *testing.T) {
 	peerstertest.StartNode(t, "alice", "--strategy=mongering", "--set=coin=0.3")
 }
 
-func TestPublishSendsBytesUnderTopic(t *testing.T) {
+func TestSendPublishesBytesUnderTopic(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
 	node := peerstertest.StartNode(t, "alice", "--cluster=red")
 	must(node.Send(ctx, "other"))(t)
-	must(node.Publish(ctx, "raw", []byte{0xff, 0}))(t)
+	must(node.Send(ctx, "\xff\x00", peerster.AsBinary(), peerster.WithTopic("raw")))(t)
 	var payloads []string
 	for message, err := range node.Messages(ctx, &pb.MessageFilter{Topic: "raw"}) {
 		payloads = append(payloads, string(must(message, err)(t).GetData()))
@@ -44,17 +44,17 @@ func TestPublishSendsBytesUnderTopic(t *testing.T) {
 	}
 }
 
-func TestPublishBatchSendsBytesUnderTopic(t *testing.T) {
+func TestSendBatchPublishesBytesUnderTopic(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.SelfOrganizing(2, "n1"))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithNodes(2), peerster.WithJoin("n1"))
 	n1, n2 := network.Node("n1"), network.Node("n2")
-	if _, err := n1.PublishBatch(ctx, "raw", [][]byte{{1}, nil}); peerster.ReasonOf(err) != peerster.ReasonInvalidText {
+	if _, err := n1.SendBatch(ctx, []string{"\x01", ""}, peerster.AsBinary(), peerster.WithTopic("raw")); peerster.ReasonOf(err) != peerster.ReasonInvalidText {
 		t.Fatalf("got %v for an empty payload, want INVALID_TEXT", err)
 	}
 	must(n1.Send(ctx, "other"))(t)
-	sent := must(n1.PublishBatch(ctx, "raw", [][]byte{{0xff, 0}, {1}}))(t)
+	sent := must(n1.SendBatch(ctx, []string{"\xff\x00", "\x01"}, peerster.AsBinary(), peerster.WithTopic("raw")))(t)
 	last := &pb.SendMessageResponse{Origin: sent.Origin, Epoch: sent.Epoch, Id: sent.LastId}
-	if err := n2.AwaitMessage(ctx, last, time.Minute); err != nil {
+	if err := n2.AwaitMessage(ctx, last); err != nil {
 		t.Fatal(err)
 	}
 	var payloads []string
@@ -77,6 +77,20 @@ func TestSendBatchPublishesAllMessagesOrNone(t *testing.T) {
 	if sent.GetFirstId() != 1 || sent.GetLastId() != 3 {
 		t.Fatalf("got %v, want the IDs 1 to 3", sent)
 	}
+}
+
+func TestSendAppliesRequestIDReplicasAndTimeout(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t)
+	node := network.Node("n1")
+	for range 2 {
+		expectEqual(t, must(node.Send(ctx, "once", peerster.WithRequestID("a")))(t).Id, 1)
+	}
+	must(network.Partition(ctx, []string{"n1"}))(t)
+	options := []peerster.SendOption{peerster.WithMinReplicas(2), peerster.WithTimeout(time.Second)}
+	expectFailure(t, errorOf(node.Send(ctx, "a", options...)), "TIMED_OUT")
+	expectFailure(t, errorOf(node.SendBatch(ctx, []string{"b"}, options...)), "TIMED_OUT")
+	expectEqual(t, must(network.Advance(ctx, 0))(t), 2*time.Second)
 }
 
 func TestMessagesReadsAllPages(t *testing.T) {

@@ -2,7 +2,15 @@
 
 package peerster
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
 
 const (
 	// connectTimeout limits one connection attempt, including the TLS and HTTP/2 handshakes. The value is gRPC's
@@ -30,4 +38,62 @@ const (
 	// stallTimeout is the time after which a background reader fails if its next message needs a virtual clock that is
 	// not advancing.
 	stallTimeout = 20 * time.Second
+
+	// networkWaitTimeout and nodeWaitTimeout are the default limits of waits, in network time.
+	networkWaitTimeout = 60 * time.Second
+	nodeWaitTimeout    = 10 * time.Second
+
+	// sharedServerTimeout limits a probe of the server that tests share, and the deletion of a network on that server.
+	sharedServerTimeout = 5 * time.Second
 )
+
+// TimeoutOption is the result of [WithTimeout]. It is also a [SendOption], a [RunOption] and a [WatchOption].
+type TimeoutOption struct{ timeout time.Duration }
+
+// WithTimeout limits a wait, in network time. The default is 60 seconds for the waits of a [Network] and 10 seconds for
+// the waits of a [Node]. For a send, it limits the waits for backpressure and for replicas, which have no default limit.
+//
+// For a watch, it limits the wait for each message. If the timeout expires, the read fails with reason TIMED_OUT, and the
+// watch remains usable. Next measures network time. A loop over All, or any read while the node is down, measures real
+// time. The default is one minute for Next on an emulated network and no limit otherwise.
+func WithTimeout(timeout time.Duration) TimeoutOption { return TimeoutOption{timeout} }
+
+func (o TimeoutOption) applyToWatch(w *Watch) { w.timeout = o.timeout }
+
+func (o TimeoutOption) applyToSend(send *sendOptions) { send.timeout = durationpb.New(o.timeout) }
+
+func (o TimeoutOption) applyToRun(request *npb.RunUntilRequest) error {
+	request.Timeout = durationpb.New(o.timeout)
+	return nil
+}
+
+func waitTimeout(defaultTimeout time.Duration, options []TimeoutOption) *durationpb.Duration {
+	if len(options) == 0 {
+		return durationpb.New(defaultTimeout)
+	}
+	return durationpb.New(options[len(options)-1].timeout)
+}
+
+// checkRealTime fails inside a testing/synctest bubble, which it detects by the missing monotonic clock reading. gRPC
+// cannot work there: a connection that is opened inside stops the fake clock, and a call on a connection from outside
+// crashes the process.
+func checkRealTime() error {
+	if now := time.Now(); now == now.Round(0) {
+		return unsupported("cannot use Peerster inside a testing/synctest bubble, which does not support sockets: make this call outside synctest.Test, and use Network.Advance or an EventLoop for virtual time")
+	}
+	return nil
+}
+
+func requireRealTime(ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	if err := checkRealTime(); err != nil {
+		return err
+	}
+	return invoke(ctx, method, request, response, connection, options...)
+}
+
+func requireRealTimeForStream(ctx context.Context, stream *grpc.StreamDesc, connection *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	if err := checkRealTime(); err != nil {
+		return nil, err
+	}
+	return open(ctx, stream, connection, method, options...)
+}

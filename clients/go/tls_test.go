@@ -9,9 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -51,14 +49,14 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func connect(t *testing.T, address string, options ...grpc.DialOption) *peerster.Node {
+func connect(t *testing.T, address string, options ...peerster.ConnectOption) *peerster.Node {
 	node := must(peerster.Connect(address, options...))(t)
 	t.Cleanup(func() { _ = node.Close() })
 	return node
 }
 
 // expectSendError connects with the options and checks that Send fails with the given reason and message substring.
-func expectSendError(t *testing.T, address, reason, substring string, options ...grpc.DialOption) *peerster.Error {
+func expectSendError(t *testing.T, address, reason, substring string, options ...peerster.ConnectOption) *peerster.Error {
 	t.Helper()
 	_, err := connect(t, address, options...).Send(testContext(t), "hello")
 	var failure *peerster.Error
@@ -89,11 +87,11 @@ func testEnvironment(t *testing.T, s servers) {
 
 func testNetworkOverTLS(t *testing.T, s servers) {
 	directory := t.TempDir()
-	started := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2), "--tls="+directory)
-	network := must(peerster.ConnectNetwork(started.Node("n1").Address(), started.Name(), peerster.WithTLS(copyFiles(t, directory, clientFiles...))))(t)
+	started := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2), peerster.WithTLS(directory))
+	network := must(peerster.OpenNetwork(testContext(t), started.Node("n1").Address(), started.Name(), peerster.WithTLS(copyFiles(t, directory, clientFiles...))))(t)
 	defer network.Close()
 	must(network.Node("n1").Send(testContext(t), "hello"))(t)
-	check(t, network.AwaitConverged(testContext(t), time.Minute))
+	check(t, network.AwaitConverged(testContext(t)))
 }
 
 func testUntrustedServers(t *testing.T, s servers) {

@@ -37,17 +37,16 @@ type transcript struct {
 
 func TestTranscript(t *testing.T) {
 	t.Parallel()
-	engines := []npb.NetworkEngine{npb.NetworkEngine_NETWORK_ENGINE_EMULATED}
+	engines := []peerster.Engine{peerster.EngineEmulated}
 	if !testing.Short() {
-		engines = append(engines, npb.NetworkEngine_NETWORK_ENGINE_LOCAL, npb.NetworkEngine_NETWORK_ENGINE_PROCESSES)
+		engines = append(engines, peerster.EngineLocal, peerster.EngineProcesses)
 	}
 	for _, engine := range engines {
 		t.Run(strings.ToLower(strings.TrimPrefix(engine.String(), "NETWORK_ENGINE_")), func(t *testing.T) {
 			t.Parallel()
-			request, seed := peerstertest.Topology("line", 5), uint64(7)
-			request.Engine, request.Seed, request.MaxOutputLines = engine, &seed, 2_000
-			request.Settings = map[string]float64{"antiEntropy": 1_000, "searchTimeout": 3_000}
-			session := transcript{T: t, ctx: testContext(t), network: peerstertest.StartNetwork(t, request)}
+			network := peerstertest.StartNetwork(t, peerster.WithTopology("line", 5), peerster.WithEngine(engine), peerster.WithSeed(7),
+				peerster.WithMaxOutputLines(2_000), peerster.WithSettings(map[string]float64{"antiEntropy": 1_000, "searchTimeout": 3_000}))
+			session := transcript{T: t, ctx: testContext(t), network: network}
 			session.step1Create()
 			session.step2AddAPeer()
 			session.steps3And4SendWatchResume()
@@ -83,7 +82,7 @@ func (t transcript) step1Create() {
 
 func (t transcript) step2AddAPeer() {
 	address := must(t.node("n5").Info(t.ctx))(t.T).GossipAddress
-	added := must(t.node("n3").AddPeerAddress(t.ctx, address))(t.T)
+	added := must(t.node("n3").AddPeer(t.ctx, peerster.PeerAddress(address)))(t.T)
 	t.equal([]any{added.Address, added.Configured}, []any{address, true})
 	peers := must(t.node("n3").Peers(t.ctx))(t.T)
 	isAdded := func(peer *pb.Peer) bool { return peer.Address == address }
@@ -92,7 +91,7 @@ func (t transcript) step2AddAPeer() {
 
 func (t transcript) steps3And4SendWatchResume() {
 	proxy := startProxy(t.T, t.node("n5").Address())
-	elsewhere := must(peerster.ConnectNetwork(proxy.address(), t.network.Name()))(t.T)
+	elsewhere := must(peerster.OpenNetwork(t.ctx, proxy.address(), t.network.Name()))(t.T)
 	defer elsewhere.Close()
 	next := t.watch(elsewhere.Node("n5"))
 	sent := t.send("n1", "hello")
@@ -110,7 +109,7 @@ func (t transcript) steps5And6Await() {
 	t.equal(t.send("n5", "hello back").Id, 1)
 	t.converge(peerster.VersionVector{"n1": 2, "n5": 1})
 	t.equal(must(t.node("n1").VersionVector(t.ctx))(t.T), peerster.VersionVector{"n1": 2, "n5": 1})
-	timeout := t.expectReason(t.node("n1").AwaitRumors(t.ctx, peerster.VersionVector{"n9": 1}, 100*time.Millisecond), "TIMED_OUT")
+	timeout := t.expectReason(t.node("n1").AwaitRumors(t.ctx, peerster.VersionVector{"n9": 1}, peerster.WithTimeout(100*time.Millisecond)), "TIMED_OUT")
 	t.equal(timeout.Metadata["missingOriginCount"], "1")
 }
 
@@ -119,12 +118,12 @@ func (t transcript) steps7To9PrivateMessage() {
 	t.equal([]int{len(peers), len(routes)}, []int{1, 1})
 	t.equal([]string{routes[0].Destination, routes[0].NextHop}, []string{"n5", peers[0].Address})
 	next := t.watch(t.node("n5"), peerster.WithFilter(&pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_PRIVATE}))
-	t.equal(must(t.node("n1").SendPrivate(t.ctx, "n5", "for you alone"))(t.T).Id, 0)
+	t.equal(must(t.node("n1").Send(t.ctx, "for you alone", peerster.WithDestination("n5")))(t.T).Id, 0)
 	must(t.network.Advance(t.ctx, 100*time.Millisecond))(t.T)
 	t.equal(next(), "n1 0 for you alone")
 	t.equal(t.texts("n5", &pb.MessageFilter{Conversation: "n1"}), []string{"for you alone"})
 	t.equal(len(t.texts("n3", &pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_PRIVATE})), 0)
-	_, err := t.node("n1").SendPrivate(t.ctx, "n9", "undeliverable")
+	_, err := t.node("n1").Send(t.ctx, "undeliverable", peerster.WithDestination("n9"))
 	t.expectReason(err, "NO_ROUTE")
 }
 
@@ -160,19 +159,20 @@ func (t transcript) step12Download() {
 
 func (t transcript) steps13And14Partition() string {
 	faultID := must(t.network.Partition(t.ctx, []string{"n1..n2"}))(t.T)
-	faults := must(t.network.Faults(t.ctx))(t.T)
+	faults := must(t.network.Info(t.ctx))(t.T).Faults
 	t.equal([]any{len(faults), faults[0].Id}, []any{1, faultID})
 	t.equal(t.send("n1", "left").Id, 3)
 	t.equal(t.send("n5", "right").Id, 2)
-	t.equal(must(t.network.RunUntilDelivered(t.ctx, peerster.VersionVector{"n1": 3}, time.Minute, "n1..n2"))(t.T), true)
-	t.equal(must(t.network.RunUntilDelivered(t.ctx, peerster.VersionVector{"n5": 2}, time.Minute, "n3..n5"))(t.T), true)
+	t.await("n2", peerster.VersionVector{"n1": 3})
+	t.await("n3", peerster.VersionVector{"n5": 2})
+	t.await("n4", peerster.VersionVector{"n5": 2})
 	must(t.network.Advance(t.ctx, 500*time.Millisecond))(t.T)
 	t.equal(must(t.node("n3").VersionVector(t.ctx))(t.T), peerster.VersionVector{"n1": 2, "n5": 2})
 	return faultID
 }
 
 func (t transcript) steps15And16Explain(faultID string) {
-	rumor := must(t.network.ExplainRumor(t.ctx, &npb.RumorAtNode{Origin: "n1", Id: 3, Node: "n5"}))(t.T)
+	rumor := must(t.network.Explain(t.ctx, peerster.ForRumor("n1", 3, "n5")))(t.T)
 	t.equal([]any{rumor.Converged, len(rumor.Missing)}, []any{false, 1})
 	missing := rumor.Missing[0]
 	slices.Sort(missing.Replicas)
@@ -187,7 +187,7 @@ func (t transcript) steps15And16Explain(faultID string) {
 
 func (t transcript) step17Heal(faultID string) {
 	check(t.T, t.network.Heal(t.ctx, faultID))
-	t.equal(len(must(t.network.Faults(t.ctx))(t.T)), 0)
+	t.equal(len(must(t.network.Info(t.ctx))(t.T).Faults), 0)
 	t.converge(peerster.VersionVector{"n1": 3, "n5": 2})
 	t.equal(must(t.network.Explain(t.ctx))(t.T).Converged, true)
 }
@@ -231,15 +231,15 @@ func (t transcript) step22Errors() {
 	t.equal(t.expectReason(err, "TEXT_TOO_LONG").Metadata["limit"], "8192")
 }
 
-func (t transcript) step23Report(engine npb.NetworkEngine) {
+func (t transcript) step23Report(engine peerster.Engine) {
 	report := must(t.network.Report(t.ctx))(t.T).Report
 	t.equal([]any{report.RumorCount, report.UpNodeCount, report.Engine, report.Seed}, []any{6, 5, engine, 7})
 }
 
 func (t transcript) step24Delete() {
 	check(t.T, t.network.Delete(t.ctx))
-	left := must(t.network.RPC.ListNetworks(t.ctx, &npb.ListNetworksRequest{}))(t.T)
-	t.equal(len(left.Networks), 0)
+	_, err := t.network.Info(t.ctx)
+	t.expectReason(err, "UNKNOWN_NETWORK")
 }
 
 func (t transcript) node(name string) *peerster.Node { return t.network.Node(name) }
@@ -251,13 +251,13 @@ func (t transcript) send(node, text string) *pb.SendMessageResponse {
 
 func (t transcript) await(node string, vector peerster.VersionVector) {
 	t.Helper()
-	check(t.T, t.node(node).AwaitRumors(t.ctx, vector, time.Minute))
+	check(t.T, t.node(node).AwaitRumors(t.ctx, vector))
 }
 
 // converge waits for convergence and checks the resulting version vector.
 func (t transcript) converge(vector peerster.VersionVector) {
 	t.Helper()
-	check(t.T, t.network.AwaitConverged(t.ctx, time.Minute))
+	check(t.T, t.network.AwaitConverged(t.ctx))
 	t.equal(must(t.node("n2").VersionVector(t.ctx))(t.T), vector)
 }
 

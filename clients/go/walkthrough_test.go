@@ -22,7 +22,6 @@ func TestWalkthrough(t *testing.T) {
 	ctx, network := testContext(t), peerstertest.StartNetwork(t, peerstertest.Topology("ring", 5))
 	nodes := must(network.Nodes(ctx))(t)
 	expectEqual(t, peerster.Names(nodes...), "[n1 n2 n3 n4 n5]")
-	expectEqual(t, must(network.Len(ctx))(t), 5)
 	n1, n2, n3, n4, n5 := nodes[0], nodes[1], nodes[2], nodes[3], nodes[4]
 	expectEqual(t, n1 == network.Node("n1"), true)
 	expectEqual(t, n1, "Node(n1 in Network("+network.Name()+" at "+network.Address()+"))")
@@ -38,8 +37,7 @@ func TestWalkthrough(t *testing.T) {
 	expectEqual(t, []any{message.Kind, message.Origin, message.GetText()}, []any{peerster.MessageRumor, "n1", "hello"})
 
 	check(t, n4.Kill(ctx))
-	expectEqual(t, must(n4.State(ctx))(t), peerster.NodeDown)
-	expectEqual(t, peerster.Names(must(network.RunningNodes(ctx))(t)...), "[n1 n2 n3 n5]")
+	expectEqual(t, stateOf(t, network, "n4"), peerster.NodeDown)
 	must(n1.Send(ctx, "while down"))(t)
 	check(t, n4.Restart(ctx))
 	expectEqual(t, must(watch.Next())(t).Kind, peerster.MessageReset)
@@ -49,9 +47,9 @@ func TestWalkthrough(t *testing.T) {
 		t.Fatalf("Next after Close returned %v, want context.Canceled", err)
 	}
 
-	check(t, n2.Pause(ctx))
-	expectEqual(t, must(n2.State(ctx))(t), peerster.NodePaused)
-	check(t, n2.Resume(ctx))
+	check(t, network.Pause(ctx, "n2"))
+	expectEqual(t, stateOf(t, network, "n2"), peerster.NodePaused)
+	check(t, network.Resume(ctx, "n2"))
 
 	must(network.Partition(ctx, peerster.Names(n1, n2), []string{"n3"}))(t)
 	for _, node := range []*peerster.Node{n1, n3, n4} {
@@ -61,26 +59,24 @@ func TestWalkthrough(t *testing.T) {
 	expectEqual(t, must(n2.VersionVector(ctx))(t)["n3"], 0)
 	expectEqual(t, must(n3.VersionVector(ctx))(t)["n4"], 0)
 	expectEqual(t, must(n2.VersionVector(ctx))(t)["n4"], 0)
-	check(t, n5.AwaitRumors(ctx, peerster.VersionVector{"n4": 1}, time.Minute))
+	check(t, n5.AwaitRumors(ctx, peerster.VersionVector{"n4": 1}))
 	check(t, network.Heal(ctx))
-	check(t, network.AwaitConverged(ctx, time.Minute))
+	check(t, network.AwaitConverged(ctx))
 	expectEqual(t, must(n5.VersionVector(ctx))(t), peerster.VersionVector{"n1": 3, "n3": 1, "n4": 1})
 }
 
 func TestPartitionAcceptsGroupsThatCoverAllNodes(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("ring", 3))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("ring", 3))
 	must(network.Partition(ctx, []string{"n1"}, []string{"n2"}, []string{"n3"}))(t)
 	must(network.Partition(ctx, []string{"n1"}, []string{"*"}))(t)
 }
 
 func TestRestartLosesMemoryByDefaultOnEveryEngine(t *testing.T) {
 	t.Parallel()
-	for _, engine := range []npb.NetworkEngine{peerster.EngineEmulated, peerster.EngineLocal, peerster.EngineProcesses} {
+	for _, engine := range []peerster.Engine{peerster.EngineEmulated, peerster.EngineLocal, peerster.EngineProcesses} {
 		t.Run(engine.String(), func(t *testing.T) {
-			request := peerster.Topology("line", 3)
-			request.Engine = engine
-			ctx, network := testContext(t), createNetwork(t, request)
+			ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 3), peerster.WithEngine(engine))
 			n1, n2, n3 := network.Node("n1"), network.Node("n2"), network.Node("n3")
 			must(network.Partition(ctx, []string{"n1"}))(t) // Keeps n2 from restoring the messages of n1.
 			must(n1.Send(ctx, "lost"))(t)
@@ -98,7 +94,7 @@ func TestRestartLosesMemoryByDefaultOnEveryEngine(t *testing.T) {
 			err := n2.Restart(ctx, peerster.KeepMemory())
 			if engine == peerster.EngineProcesses {
 				expectEqual(t, peerster.ReasonOf(err), "UNSUPPORTED")
-				expectEqual(t, must(n2.State(ctx))(t), peerster.NodeUp)
+				expectEqual(t, stateOf(t, network, "n2"), peerster.NodeUp)
 				return
 			}
 			check(t, err)
@@ -112,6 +108,7 @@ func TestStartedNodeRestartsOnSameAddressesWithItsData(t *testing.T) {
 	ctx, node := testContext(t), peerstertest.StartNode(t, "alice", "--data="+t.TempDir())
 	must(node.Send(ctx, "persisted"))(t)
 	check(t, node.Kill(ctx))
+	expectFailure(t, node.Kill(ctx), "INVALID_STATE")
 	var failure *peerster.Error
 	if _, err := node.Info(ctx); !errors.As(err, &failure) || !failure.IsTransient() {
 		t.Fatalf("Info after Kill returned %v, want a transient error", err)
@@ -124,11 +121,17 @@ func TestStartedNodeRestartsOnSameAddressesWithItsData(t *testing.T) {
 
 	remote := connect(t, node.Address())
 	expectEqual(t, []string{remote.Name(), remote.GossipAddress()}, []string{"alice", address})
-	for _, err := range []error{remote.Kill(ctx), remote.Restart(ctx), node.Pause(ctx), node.Resume(ctx)} {
+	for _, err := range []error{remote.Kill(ctx), remote.Restart(ctx)} {
 		expectEqual(t, peerster.ReasonOf(err), "UNSUPPORTED")
 	}
 	check(t, node.Close())
 	expectEqual(t, peerster.ReasonOf(node.Restart(ctx)), "INVALID_STATE")
+}
+
+func stateOf(t *testing.T, network *peerster.Network, name string) npb.NodeState {
+	t.Helper()
+	nodes := must(network.Info(testContext(t)))(t).Nodes
+	return nodes[slices.IndexFunc(nodes, func(node *npb.NetworkNode) bool { return node.Name == name })].State
 }
 
 func hasPeer(t *testing.T, node, peer *peerster.Node) bool {

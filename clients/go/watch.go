@@ -92,14 +92,18 @@ func (n *Node) newWatch(ctx context.Context, item string, options []WatchOption)
 	base := subscription{node: n, ctx: ctx, cancel: cancel, backoff: minBackoff, item: item}
 	watch := &Watch{subscription: base, request: &pb.WatchRumorsRequest{}, stallTimeout: stallTimeout}
 	for _, option := range options {
-		option(watch)
+		option.applyToWatch(watch)
 	}
 	watch.dedup = newDedup(watch.request.FromBeginning)
 	return watch
 }
 
-// WatchOption configures [Node.Watch], [Network.Watch] and [Node.WatchMembers].
-type WatchOption func(*Watch)
+// WatchOption configures [Node.Watch], [Network.Watch] and [Node.WatchMembers]. [WithTimeout] is also a WatchOption.
+type WatchOption interface{ applyToWatch(*Watch) }
+
+type watchOption func(*Watch)
+
+func (option watchOption) applyToWatch(w *Watch) { option(w) }
 
 // defaultVirtualTimeout is the default limit of a foreground wait on an emulated network, in virtual time.
 const defaultVirtualTimeout = time.Minute
@@ -107,37 +111,30 @@ const defaultVirtualTimeout = time.Minute
 // FromBeginning starts the watch at the oldest message in the node's log. By default, a watch delivers only new
 // messages.
 func FromBeginning() WatchOption {
-	return func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = "", true }
+	return watchOption(func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = "", true })
 }
 
 // WithResumeToken starts the watch after the message with the given ResumeToken. Messages and SendMessage responses
 // have such a token. The watch fails with reason RESUME_TOKEN_EXPIRED if the log no longer has the messages that
 // follow.
 func WithResumeToken(resumeToken string) WatchOption {
-	return func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = resumeToken, false }
+	return watchOption(func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = resumeToken, false })
 }
 
 // WithFilter restricts the watch to messages that match filter.
 func WithFilter(filter *pb.MessageFilter) WatchOption {
-	return func(w *Watch) { w.request.Filter = filter }
-}
-
-// WithTimeout limits the wait for each message. If the timeout expires, the read fails with reason TIMED_OUT, and the
-// watch remains usable. Next measures network time. A loop over All, or any read while the node is down, measures real
-// time. The default is one minute for Next on an emulated network and no limit otherwise.
-func WithTimeout(timeout time.Duration) WatchOption {
-	return func(w *Watch) { w.timeout = timeout }
+	return watchOption(func(w *Watch) { w.request.Filter = filter })
 }
 
 // WithoutAdvancingTime makes Next a background read, like a loop over All. On an emulated network, messages then arrive
 // only while other calls advance time, and reads keep waiting even if no call does.
 func WithoutAdvancingTime() WatchOption {
-	return func(w *Watch) { w.isPassive, w.isActive = true, false }
+	return watchOption(func(w *Watch) { w.isPassive, w.isActive = true, false })
 }
 
 // WithAdvancingTime makes a loop over All advance an emulated network until each message arrives, as Next does.
 func WithAdvancingTime() WatchOption {
-	return func(w *Watch) { w.isPassive, w.isActive = false, true }
+	return watchOption(func(w *Watch) { w.isPassive, w.isActive = false, true })
 }
 
 // Watch subscribes to the node's messages. Every message that the node accepts after Watch returns is delivered. The
@@ -317,7 +314,7 @@ func (s *subscription) replaceStream(open func() error) error {
 			limit = min(s.timeout, limit)
 		}
 	}
-	s.streamCtx, s.cancelStream = context.WithCancel(s.node.OutgoingContext(s.ctx))
+	s.streamCtx, s.cancelStream = context.WithCancel(s.ctx)
 	return wrap(s.within(limit, status.Errorf(codes.Unavailable, "no response received within %v", limit), open))
 }
 

@@ -23,10 +23,10 @@ import (
 func TestWatchDeliversOnceAndInOrderAcrossDisconnects(t *testing.T) {
 	t.Parallel()
 	const disconnects, batchSize = 20, 3
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 1))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 1))
 	node := network.Node("n1")
 	proxy := startProxy(t, node.Address())
-	watched := must(peerster.ConnectNetwork(proxy.address(), network.Name()))(t)
+	watched := must(peerster.OpenNetwork(testContext(t), proxy.address(), network.Name()))(t)
 	defer watched.Close()
 	watch := must(watched.Node("n1").Watch(ctx))(t)
 	defer watch.Close()
@@ -131,7 +131,7 @@ func TestWatchYieldsErrorAtContextDeadline(t *testing.T) {
 
 func TestWatchFailsWhenConnectionIsClosed(t *testing.T) {
 	t.Parallel()
-	network := createNetwork(t, peerster.Topology("line", 1))
+	network := createNetwork(t, peerster.WithTopology("line", 1))
 	watch := must(network.Node("n1").Watch(testContext(t)))(t)
 	defer watch.Close()
 	check(t, network.Close())
@@ -148,7 +148,7 @@ func TestWatchAdvancesVirtualTimeDeterministically(t *testing.T) {
 	t.Parallel()
 	ctx, times := testContext(t), map[time.Duration]bool{}
 	for range 20 {
-		ring := createNetwork(t, peerster.Topology("ring", 5))
+		ring := createNetwork(t, peerster.WithTopology("ring", 5))
 		inbox := must(ring.Node("n3").Watch(ctx, peerster.WithAdvancingTime()))(t)
 		sent := must(ring.Node("n1").Send(ctx, "hello"))(t)
 		for message, err := range inbox.All() {
@@ -157,7 +157,7 @@ func TestWatchAdvancesVirtualTimeDeterministically(t *testing.T) {
 			}
 			break
 		}
-		check(t, ring.Node("n5").AwaitMessage(ctx, sent, time.Minute))
+		check(t, ring.Node("n5").AwaitMessage(ctx, sent))
 		times[must(ring.Advance(ctx, 0))(t)] = true
 	}
 	if len(times) != 1 {
@@ -167,7 +167,7 @@ func TestWatchAdvancesVirtualTimeDeterministically(t *testing.T) {
 
 func TestWatchTimesOutWithoutMessages(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
 	inbox := must(network.Node("n2").Watch(ctx, peerster.WithTimeout(100*time.Millisecond)))(t)
 	reasonOfNext := func() (reason string) {
 		for _, err := range inbox.All() {
@@ -184,7 +184,7 @@ func TestWatchTimesOutWithoutMessages(t *testing.T) {
 
 func TestWatchDeliversNewMessagesWithReusedIDs(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
 	watch := must(network.Node("n2").Watch(ctx, peerster.FromBeginning(), peerster.WithAdvancingTime()))(t)
 	defer watch.Close()
 	for _, texts := range [][]string{{"a", "b", "c"}, {"A", "B"}} {
@@ -212,7 +212,7 @@ func TestWatchDeliversOnceWhenItFailsOverBetweenMembers(t *testing.T) {
 	t.Parallel()
 	ctx, a := testContext(t), peerstertest.StartNode(t, "a", "--cluster=test")
 	b := peerstertest.StartNode(t, "b", "--cluster=test", "--join="+must(a.Info(ctx))(t).GossipAddress)
-	check(t, a.AwaitMessage(ctx, must(b.Send(ctx, "old"))(t), time.Minute))
+	check(t, a.AwaitMessage(ctx, must(b.Send(ctx, "old"))(t)))
 	proxy := startProxy(t, a.Address())
 	balanced := must(peerster.Connect(proxy.address()))(t)
 	defer balanced.Close()
@@ -231,7 +231,7 @@ func TestWatchDeliversOnceWhenItFailsOverBetweenMembers(t *testing.T) {
 
 func TestWatchContinuesAfterBreak(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 1))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 1))
 	node, read := network.Node("n1"), 0
 	for number := range 40 { // These messages arrive in one batch.
 		must(node.Send(ctx, fmt.Sprint(number)))(t)

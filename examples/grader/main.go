@@ -31,25 +31,28 @@ func run(ctx context.Context, network *peerster.Network) ([]string, error) {
 	if _, err := network.AddFaults(ctx, peerster.Loss(0.2), partition); err != nil {
 		return nil, err
 	}
-	texts, err := network.SendFromAll(ctx)
+	texts, err := peerster.SendFromAll(ctx, network)
 	if err != nil {
 		return nil, err
 	}
-	if err := network.AwaitConverged(ctx, *timeout); err != nil {
+	if err := network.AwaitConverged(ctx, peerster.WithTimeout(*timeout)); err != nil {
 		return nil, err
 	}
-	return network.CheckDelivery(ctx, texts)
+	return peerster.CheckDelivery(ctx, network, texts)
 }
 
 func main() {
-	request := peerster.Topology("ring", 10)
+	var engine peerster.Engine
 	flag.Func("engine", "engine that runs the nodes: emulated, local or processes", func(name string) (err error) {
-		request.Engine, err = peerster.ParseEngine(name)
+		engine, err = peerster.ParseEngine(name)
 		return err
 	})
 	flag.Parse()
-	request.Seed, request.Program = seed, peerster.Submission(*submission)
-	result, err := peerster.Grade(context.Background(), request, run)
+	options := []peerster.NetworkOption{peerster.WithTopology("ring", 10), peerster.WithEngine(engine), peerster.WithSeed(*seed)}
+	if *submission != "" {
+		options = append(options, peerster.WithExternal(peerster.ExternalProgram{Directory: *submission}))
+	}
+	result, err := peerster.Grade(context.Background(), run, options...)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -3,29 +3,17 @@
 package peerstertest
 
 import (
+	"cmp"
 	"context"
-	"flag"
-	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/internal/config"
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
-
-var (
-	engineFlag = flag.String("peerster.engine", "", "engine that runs test networks: emulated, local or processes (default: the engine in the network file, or emulated)")
-	seedFlag   = flag.Uint64("peerster.seed", 0, "random seed for test networks (default: the seed in the network file, $PEERSTER_DEFAULT_SEED, or a new seed for each run)")
-)
-
-// defaultSeed is shared by all networks in the process, so that one seed reproduces a test with several networks.
-var defaultSeed = sync.OnceValue(func() uint64 { return uint64(rand.Uint32()) + 1 })
 
 const (
 	// maxReportedLines (per node) and maxReportedNodes limit how much node output is logged when a test fails.
@@ -36,96 +24,53 @@ const (
 // creationTimeout is long enough to start 20 processes on a busy machine.
 const creationTimeout = 2 * time.Minute
 
-// Topology returns a request for a network with the named topology and node count. See [peerster.Topology].
-func Topology(name string, nodes uint32) *pb.CreateNetworkRequest {
-	return peerster.Topology(name, nodes)
+// Topology is shorthand for [peerster.WithTopology], so that a simple test needs only this package.
+func Topology(name string, nodes int) peerster.NetworkOption {
+	return peerster.WithTopology(name, nodes)
 }
 
-// SelfOrganizing returns a request for a cluster whose nodes join through seeds. See [peerster.SelfOrganizing].
-func SelfOrganizing(nodes uint32, seeds ...string) *pb.CreateNetworkRequest {
-	return peerster.SelfOrganizing(nodes, seeds...)
-}
-
-// NetworkFile returns a request for the network that the YAML file at path describes. List any files that the network
-// file refers to in referencedFiles, with paths as written in the network file. NetworkFile calls t.Fatal if it cannot
-// read a file.
-func NetworkFile(t testing.TB, path string, referencedFiles ...string) *pb.CreateNetworkRequest {
-	t.Helper()
-	files := make(map[string][]byte, len(referencedFiles))
-	for _, name := range referencedFiles {
-		files[name] = mustReadFile(t, filepath.Join(filepath.Dir(path), name))
-	}
-	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_NetworkFile{NetworkFile: string(mustReadFile(t, path))}, Files: files}
-}
-
-func mustReadFile(t testing.TB, path string) []byte {
-	t.Helper()
-	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return content
-}
-
-// StartNetwork calls [peerster.StartNetwork] and stops the network when the test ends. It calls t.Fatal if the network
-// does not start within two minutes.
+// StartNetwork starts a network with the options of [peerster.StartNetwork], and deletes it when the test and its
+// subtests have ended. Call Close to delete it sooner. StartNetwork calls t.Fatal if the network does not start within
+// two minutes.
 //
-// If the request has no engine or seed, StartNetwork fills them in from -peerster.engine and -peerster.seed. These
-// flags override a network file. If the test fails, StartNetwork logs each node's last output, the missing rumors and a
+// The networks of a test process share one server, unless they have an external program, TLS, attached nodes, a name, a
+// directory or server flags. The server is replaced if it fails or if a test changes its environment variables.
+//
+// The server's notes go to t.Log. If the test fails, StartNetwork logs each node's last output, the missing rumors and a
 // command that reproduces the run.
 //
-//	network := peerstertest.StartNetwork(t, peerstertest.Topology("ring", 5))
-func StartNetwork(t testing.TB, request *pb.CreateNetworkRequest, flags ...string) *peerster.Network {
+//	network := peerstertest.StartNetwork(t, peerster.WithTopology("line", 3), peerster.WithLoss(0.1))
+func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Network {
 	t.Helper()
-	applyDefaults(t, request)
+	run := currentRun(t)
+	var configured *config.Network
+	testDefaults := config.Option(func(c *config.Network) error {
+		configured = c
+		c.MayShareServer = true
+		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
+		c.Request.MaxOutputLines = cmp.Or(c.Request.MaxOutputLines, maxReportedLines)
+		return run.complete(c.Request)
+	})
 	ctx, cancel := context.WithTimeout(context.Background(), creationTimeout)
 	defer cancel()
-	network, err := peerster.StartNetwork(ctx, request, flags...)
+	network, err := peerster.StartNetwork(ctx, append(slices.Clone(options), testDefaults)...)
 	if err != nil {
 		t.Fatal(err)
 	}
+	run.addNetwork(network)
 	t.Cleanup(func() {
 		if t.Failed() {
-			report(t, network)
+			report(t, network, configured.ServerOutput)
 		}
-		_ = network.Close()
+		if err := network.Close(); err != nil {
+			t.Logf("cannot delete %v, so later tests use a new server: %v", network, err)
+		}
 	})
 	return network
 }
 
-func applyDefaults(t testing.TB, request *pb.CreateNetworkRequest) {
-	t.Helper()
-	if request.Engine == pb.NetworkEngine_NETWORK_ENGINE_UNSPECIFIED && request.Program == nil {
-		engine, err := peerster.ParseEngine(*engineFlag)
-		if err != nil {
-			t.Fatal(err)
-		}
-		request.Engine = engine
-	}
-	if request.MaxOutputLines == 0 {
-		request.MaxOutputLines = maxReportedLines
-	}
-	if request.Seed == nil {
-		request.Seed = seedFor(request)
-	}
-}
-
-// seedFor returns the seed for a request, or nil if the server takes the seed from the network file or from
-// $PEERSTER_DEFAULT_SEED.
-func seedFor(request *pb.CreateNetworkRequest) *uint64 {
-	seed := *seedFlag
-	if seed == 0 {
-		_, isFile := request.Shape.(*pb.CreateNetworkRequest_NetworkFile)
-		if isFile || os.Getenv("PEERSTER_DEFAULT_SEED") != "" {
-			return nil
-		}
-		seed = defaultSeed()
-	}
-	return &seed
-}
-
 // report logs diagnostics for a failed test.
-func report(t testing.TB, network *peerster.Network) {
+func report(t testing.TB, network *peerster.Network, serverOutput func() string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
 	reportLines(ctx, t, network)
@@ -134,36 +79,9 @@ func report(t testing.TB, network *peerster.Network) {
 	} else if len(explanation.GetDeliveries()) > 0 {
 		t.Logf("undelivered private messages and downloads:\n%s", explanation.Description)
 	}
-	if output := network.ServerOutput(); output != "" {
+	if output := serverOutput(); output != "" {
 		t.Logf("last output of the server:\n%s", output)
 	}
-	t.Logf("seed %d; reproduce with: %s", network.Seed(), rerunCommand(t.Name(), network.Seed()))
-}
-
-// rerunCommand returns the command that reruns a test with the same engine and seed, and with the flags that the
-// test package defines itself.
-func rerunCommand(test string, seed uint64) string {
-	engine := ""
-	if *engineFlag != "" {
-		engine = " -peerster.engine=" + *engineFlag
-	}
-	ownFlags := ""
-	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "peerster.") {
-			ownFlags += " " + quoteForShell("-"+f.Name+"="+f.Value.String())
-		}
-	})
-	name := strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")
-	return fmt.Sprintf("go test -run %s%s -peerster.seed=%d%s", quoteForShell("^"+name+"$"), engine, seed, ownFlags)
-}
-
-var plainWord = regexp.MustCompile(`^[\w=./:,-]+$`)
-
-func quoteForShell(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // reportLines logs the recent output of up to maxReportedNodes nodes, omitting routine lines such as Status packets.

@@ -7,12 +7,15 @@
 //		if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 //			t.Fatal(err)
 //		}
-//		if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+//		if err := network.AwaitConverged(ctx); err != nil {
 //			t.Fatal(err)
 //		}
 //	}
 //
-// The package adds two flags to "go test": -peerster.engine (emulated, local or processes) and -peerster.seed.
+// The package adds two flags to "go test": -peerster.engine (emulated, local or processes) and -peerster.seed. They
+// override the variables PEERSTER_TEST_ENGINE and PEERSTER_TEST_SEED, which also work with "go test ./..." if some
+// packages do not import this package. Both override a network file, but not the test's own options. Unless the seed is
+// fixed, each repetition of "go test -count=N" uses a new seed.
 package peerstertest
 
 import (

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peerster/peerster/clients/go"
 	"github.com/peerster/peerster/clients/go/peerstertest"
-	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
 // failedTest is a testing.TB that reports failure. It records logs and runs cleanups when end is called.
@@ -38,10 +38,8 @@ func (f *failedTest) end() string {
 
 func TestFailedTestLogsOutputMissingRumorsAndSeed(t *testing.T) {
 	t.Parallel()
-	failed, seed, ctx := &failedTest{TB: t}, uint64(7), context.Background()
-	request := peerstertest.Topology("line", 3)
-	request.Engine, request.Seed = pb.NetworkEngine_NETWORK_ENGINE_EMULATED, &seed
-	network := peerstertest.StartNetwork(failed, request)
+	failed, ctx := &failedTest{TB: t}, context.Background()
+	network := peerstertest.StartNetwork(failed, peerster.WithTopology("line", 3), peerster.WithEngine(peerster.EngineEmulated), peerster.WithSeed(7))
 	if _, err := network.Partition(ctx, []string{"n3"}); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +50,7 @@ func TestFailedTestLogsOutputMissingRumorsAndSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	logged := failed.end()
-	for _, part := range []string{"last output of n1:\nCLIENT MESSAGE hello\n", "missing rumors:\nn3 is missing rumor 1 from n1", "-peerster.seed=7"} {
+	for _, part := range []string{"last output of n1:\nCLIENT MESSAGE hello\n", "missing rumors:\nn3 is missing rumor 1 from n1", "seed 7; reproduce with: go test"} {
 		if !strings.Contains(logged, part) {
 			t.Errorf("log does not contain %q:\n%s", part, logged)
 		}
@@ -81,13 +79,13 @@ func TestFlagsOverrideEngineAndSeedOfNetworkFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct{ engine, seed, want, rerun string }{
-		{"", "0", "NETWORK_ENGINE_LOCAL 5", "$' -peerster.seed=5"},
-		{"emulated", "7", "NETWORK_ENGINE_EMULATED 7", "$' -peerster.engine=emulated -peerster.seed=7"},
+		{"", "", "NETWORK_ENGINE_LOCAL 5", "seed 5; reproduce with: PEERSTER_DEFAULT_SEED="},
+		{"emulated", "7", "NETWORK_ENGINE_EMULATED 7", " -peerster.engine=emulated -peerster.seed=7"},
 	} {
 		setFlag(t, "peerster.engine", test.engine)
 		setFlag(t, "peerster.seed", test.seed)
 		failed := &failedTest{TB: t}
-		network := peerstertest.StartNetwork(failed, peerstertest.NetworkFile(t, path))
+		network := peerstertest.StartNetwork(failed, peerster.WithFile(path))
 		described, err := network.Info(context.Background())
 		if err != nil {
 			t.Fatal(err)
@@ -148,10 +146,27 @@ func TestEventuallyFailsTestOnTimeout(t *testing.T) {
 	}
 }
 
-func TestEnvironmentSetsDefaultSeed(t *testing.T) {
-	t.Setenv("PEERSTER_DEFAULT_SEED", "777")
-	setFlag(t, "peerster.seed", "0")
-	if got := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2)).Seed(); got != 777 {
-		t.Errorf("got seed %d, want 777", got)
+func TestNotesGoToTestLog(t *testing.T) {
+	t.Parallel()
+	failed := &failedTest{TB: t}
+	network := peerstertest.StartNetwork(failed, peerster.WithTopology("line", 1))
+	_, err := network.AddFaults(context.Background(), peerster.Loss(0.5, peerster.At("n1")))
+	check(t, err)
+	if logged := failed.end(); !strings.HasPrefix(logged, "peerster: ") {
+		t.Errorf("got %q, want a note about the fault", logged)
+	}
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("skipping additional processes in short mode")
 	}
 }

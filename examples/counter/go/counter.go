@@ -75,7 +75,6 @@ func scheduleIncrements(app *peerster.Application, increment func(context.Contex
 }
 
 func publish(ctx context.Context, node *peerster.Node, number int) error {
-	payload := &pb.SendMessageRequest_Text{Text: strconv.Itoa(number)}
-	_, err := node.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Payload: payload})
+	_, err := node.Send(ctx, strconv.Itoa(number), peerster.WithTopic(topic))
 	return err
 }

@@ -27,7 +27,7 @@ func start(ctx context.Context, app *peerster.Application) (replica, error) {
 func TestPartitionAndRestart(t *testing.T) {
 	seeds := []uint64{1, 2, 3, 4, 5, 6}
 	if testing.Short() {
-		seeds = []uint64{5, 6} // Each seed starts a server. BuggyCounter fails with seed 5.
+		seeds = []uint64{5, 6} // BuggyCounter fails with seed 5.
 	}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { testSeed(t, seed) })
@@ -36,10 +36,8 @@ func TestPartitionAndRestart(t *testing.T) {
 
 func testSeed(t *testing.T, seed uint64) {
 	ctx := context.Background()
-	request := peerstertest.SelfOrganizing(3, "n1")
-	request.Seed = &seed
-	network := peerstertest.StartNetwork(t, request)
-	check(t, network.AwaitConverged(ctx, time.Minute))
+	network := peerstertest.StartNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithSeed(seed))
+	check(t, network.AwaitConverged(ctx))
 	loop, err := peerster.NewEventLoop(ctx, network)
 	check(t, err)
 	defer loop.Close()

@@ -13,7 +13,7 @@ import (
 
 var (
 	failurePattern = regexp.MustCompile(`got values .*`)
-	commandPattern = regexp.MustCompile(`reproduce with: go test -run '(.*)' (.*)`)
+	commandPattern = regexp.MustCompile(`reproduce with: go test .* -run '(.*)' (.*)`)
 )
 
 func TestBugIsFoundAndReplayed(t *testing.T) {

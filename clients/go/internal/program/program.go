@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -30,19 +31,28 @@ const (
 type Process struct {
 	command   *exec.Cmd
 	stdin     io.Closer
-	directory string // temporary working directory that is removed on exit, or empty
 	ready     chan map[string]any
 	exited    chan struct{}
 	mutex     sync.Mutex
 	lines     []string
+	lineCount int // includes the lines that are no longer retained
 }
 
-// StartInTempDir is like Start, but runs the program in a temporary directory that is removed when the program exits.
-func StartInTempDir(ctx context.Context, version string, args ...string) (*Process, map[string]any, error) {
-	directory, err := os.MkdirTemp("", "peerster-")
-	if err != nil {
-		return nil, nil, err
-	}
+// Fingerprint returns the command and the environment variables that would determine the behavior of a program that
+// started now.
+func Fingerprint(ctx context.Context, version string) ([]string, error) {
+	command, err := find(ctx, version)
+	variables := slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		return !programVariables.MatchString(entry) || strings.HasPrefix(entry, "PEERSTER_TEST_")
+	})
+	slices.Sort(variables)
+	return append(command, variables...), err
+}
+
+var programVariables = regexp.MustCompile(`^(PEERSTER_|NODE_|TMPDIR=)`)
+
+// StartIn is like Start, but runs the program in directory, or in the working directory if directory is empty.
+func StartIn(ctx context.Context, version, directory string, args ...string) (*Process, map[string]any, error) {
 	return start(ctx, version, directory, nil, args)
 }
 
@@ -55,15 +65,13 @@ func Start(ctx context.Context, version string, defaults []string, args ...strin
 func start(ctx context.Context, version, directory string, defaults, args []string) (*Process, map[string]any, error) {
 	program, err := find(ctx, version)
 	if err != nil {
-		_ = os.RemoveAll(directory)
 		return nil, nil, err
 	}
 	command := exec.Command(program[0], slices.Concat(program[1:], args)...)
 	command.Dir = directory
 	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
-	p := &Process{command: command, directory: directory, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
+	p := &Process{command: command, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
 	if err := p.run(); err != nil {
-		_ = os.RemoveAll(directory)
 		return nil, nil, fmt.Errorf("cannot start %s: %w", program[0], err)
 	}
 	select {
@@ -100,7 +108,6 @@ func (p *Process) run() error {
 		_ = p.command.Wait()
 		_ = writer.Close()
 		<-read // Ensures that Output includes the final lines of a failed program.
-		_ = os.RemoveAll(p.directory)
 		close(p.exited)
 	}()
 	return nil
@@ -129,6 +136,7 @@ func (p *Process) handleLine(line string) {
 	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
+	p.lineCount++
 	p.lines = append(p.lines, line)
 	p.lines = p.lines[max(0, len(p.lines)-maxLines):]
 }
@@ -138,6 +146,18 @@ func (p *Process) Output() string {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	return strings.Join(p.lines, "\n")
+}
+
+// FutureOutput returns a function that is like Output, but omits the lines that the program has printed so far.
+func (p *Process) FutureOutput() func() string {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	start := p.lineCount
+	return func() string {
+		p.mutex.Lock()
+		defer p.mutex.Unlock()
+		return strings.Join(p.lines[max(0, len(p.lines)-(p.lineCount-start)):], "\n")
+	}
 }
 
 // Stop closes standard input, which stops the program. Unlike SIGTERM, this does not make a node hand over its
@@ -151,12 +171,15 @@ func (p *Process) Stop() {
 	}
 }
 
-// Kill terminates the program and its child processes immediately, and waits for the program to exit.
-func (p *Process) Kill() {
+// Kill terminates the program and its child processes immediately, and waits for the program to exit. It reports
+// whether the program was still running.
+func (p *Process) Kill() bool {
 	select {
 	case <-p.exited: // The process ID may have been reused.
+		return false
 	default:
 		killProcessGroup(p.command.Process)
 		<-p.exited
+		return true
 	}
 }

@@ -81,3 +81,15 @@ func TestStopIsIdempotent(t *testing.T) {
 	process.Stop()
 	process.Stop()
 }
+
+func TestFutureOutputOmitsEarlierLines(t *testing.T) {
+	process, err := start(t, "seq 300; "+ready+"read -r line; echo after")
+	if err != nil {
+		t.Fatal(err)
+	}
+	output := process.FutureOutput()
+	process.Stop()
+	if output() != "after" {
+		t.Fatalf("got %q", output())
+	}
+}

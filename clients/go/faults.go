@@ -1,0 +1,170 @@
+// This file defines the faults that Network.AddFaults injects.
+
+package peerster
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+// Fault is a network problem for [Network.AddFaults], which also reports invalid parameters. A Fault is immutable and
+// can be injected more than once. Probabilities range from 0 to 1.
+type Fault struct {
+	message *npb.Fault
+	err     error
+}
+
+// FaultOption configures a [Fault].
+type FaultOption func(*npb.Fault) error
+
+func newFault(message *npb.Fault, options ...FaultOption) Fault {
+	return Fault{message: message}.with(options...)
+}
+
+// with returns a copy of the fault that has the options applied.
+func (f Fault) with(options ...FaultOption) Fault {
+	message := &npb.Fault{}
+	proto.Merge(message, f.message)
+	for _, option := range options {
+		f.err = cmp.Or(f.err, option(message))
+	}
+	return Fault{message: message, err: f.err}
+}
+
+// At restricts a fault to the links of the named nodes. By default, a fault affects all links.
+func At(names ...string) FaultOption {
+	return func(fault *npb.Fault) error {
+		if len(names) == 0 {
+			return invalidRequest(`the fault selects no nodes: pass at least one name, or "*" for all nodes`)
+		}
+		if fault.Selection != nil {
+			return invalidRequest("At was given twice: pass all names to one call")
+		}
+		fault.Selection = &npb.LinkSelection{Senders: selectNodes(names...)}
+		return nil
+	}
+}
+
+// WithDuration returns a copy of fault that heals automatically after the given network time.
+func WithDuration(duration time.Duration, fault Fault) Fault {
+	return fault.with(func(fault *npb.Fault) error {
+		fault.Duration = durationpb.New(duration)
+		return nil
+	})
+}
+
+// Partition returns a fault that drops all packets between the groups. See [Network.Partition].
+func Partition(groups ...[]string) Fault {
+	if len(groups) == 0 {
+		return Fault{err: invalidRequest("the partition has no groups: pass at least one group of node names")}
+	}
+	selection := &npb.LinkSelection{}
+	for _, group := range groups {
+		selection.Groups = append(selection.Groups, selectNodes(group...))
+	}
+	// In a partition, a group of all nodes gets only the nodes that no other group selects.
+	if !slices.ContainsFunc(selection.Groups, (*npb.NodeSelection).GetAll) {
+		selection.Groups = append(selection.Groups, selectNodes("*"))
+	}
+	return newFault(&npb.Fault{Selection: selection, Kind: &npb.Fault_LinkFailure{LinkFailure: &npb.LinkFailureFault{}}})
+}
+
+// OneWay returns a copy of a [Partition] that drops only the packets from an earlier group to a later group.
+func OneWay(partition Fault) Fault {
+	return partition.with(func(fault *npb.Fault) error {
+		if fault.GetLinkFailure() == nil {
+			return invalidRequest("OneWay applies only to a Partition")
+		}
+		fault.Selection.OneWay = true
+		return nil
+	})
+}
+
+// Loss returns a fault that drops each packet with the given probability.
+func Loss(probability float64, options ...FaultOption) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Loss{Loss: probability}}, options...)
+}
+
+// BurstLoss returns a fault that drops packets in bursts, using the Gilbert-Elliott model. The parameters are the
+// probabilities per packet that a link enters and leaves the bad state. See also [WithStateLoss].
+func BurstLoss(goodToBad, badToGood float64, options ...FaultOption) Fault {
+	burst := &npb.BurstLossFault{GoodToBad: &goodToBad, BadToGood: &badToGood}
+	return newFault(&npb.Fault{Kind: &npb.Fault_BurstLoss{BurstLoss: burst}}, options...)
+}
+
+// WithStateLoss sets the loss probabilities of a [BurstLoss] in the good and the bad state. The defaults are 0 and 1.
+func WithStateLoss(whenGood, whenBad float64) FaultOption {
+	return func(fault *npb.Fault) error {
+		burst := fault.GetBurstLoss()
+		if burst == nil {
+			return invalidRequest("WithStateLoss applies only to BurstLoss")
+		}
+		burst.LossWhenGood, burst.LossWhenBad = whenGood, &whenBad
+		return nil
+	}
+}
+
+// Delay returns a fault that delays each packet. The delay is constant unless [WithMaxDelay] is given.
+func Delay(delay time.Duration, options ...FaultOption) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Delay{Delay: constantDelay(delay)}}, options...)
+}
+
+// WithMaxDelay distributes a [Delay] uniformly between its delay and maxDelay, which can reorder packets.
+func WithMaxDelay(maxDelay time.Duration) FaultOption {
+	return func(fault *npb.Fault) error {
+		minDelay := fault.GetDelay().GetConstant()
+		if minDelay == nil {
+			return invalidRequest("WithMaxDelay applies only to Delay, and only once")
+		}
+		fault.GetDelay().Distribution = &npb.DelayFault_Uniform{Uniform: &npb.UniformDelay{Min: minDelay, Max: durationpb.New(maxDelay)}}
+		return nil
+	}
+}
+
+// Duplication returns a fault that duplicates each packet with the given probability.
+func Duplication(probability float64, options ...FaultOption) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Duplication{Duplication: probability}}, options...)
+}
+
+// Corruption returns a fault that flips one bit of each packet with the given probability.
+func Corruption(probability float64, options ...FaultOption) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Corruption{Corruption: probability}}, options...)
+}
+
+// Bandwidth returns a fault that limits each link in each direction. Excess packets are queued, and dropped if the queue
+// is full. See also [WithQueueBytes].
+func Bandwidth(bytesPerSecond uint64, options ...FaultOption) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Bandwidth{Bandwidth: &npb.BandwidthFault{BytesPerSecond: &bytesPerSecond}}}, options...)
+}
+
+// WithQueueBytes sets the queue capacity of a [Bandwidth] fault. The default is 64 KiB.
+func WithQueueBytes(bytes uint64) FaultOption {
+	return func(fault *npb.Fault) error {
+		if fault.GetBandwidth() == nil {
+			return invalidRequest("WithQueueBytes applies only to Bandwidth")
+		}
+		fault.GetBandwidth().QueueBytes = &bytes
+		return nil
+	}
+}
+
+// MTU returns a fault that drops the packets that exceed the given size, like a path that drops IP fragments. The size
+// includes 28 bytes of IP and UDP headers.
+func MTU(bytes uint64, options ...FaultOption) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Mtu{Mtu: bytes}}, options...)
+}
+
+// Slow returns a fault that adds a delay to each packet that the named nodes send or receive.
+func Slow(delay time.Duration, names ...string) Fault {
+	return newFault(&npb.Fault{Kind: &npb.Fault_Slow{Slow: &npb.SlowFault{Delay: durationpb.New(delay)}}}, At(names...))
+}
+
+func constantDelay(delay time.Duration) *npb.DelayFault {
+	return &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
+}

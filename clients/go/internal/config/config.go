@@ -1,0 +1,41 @@
+// Package config holds the values that the options of package peerster set. It is a separate package so that package
+// peerstertest can read and complete them.
+package config
+
+import (
+	"google.golang.org/grpc"
+
+	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+// Connection describes how to connect to a server.
+type Connection struct {
+	TLS         *string // certificate directory, or nil for $PEERSTER_TLS
+	Token       *string // nil for the first token in TokenFile
+	TokenFile   *string // nil for $PEERSTER_TOKEN_FILE
+	DialOptions []grpc.DialOption
+}
+
+// Network describes a network and its server.
+type Network struct {
+	Connection
+	Request            *pb.CreateNetworkRequest
+	HasCreationOptions bool
+
+	// These fields apply only to a server that the client starts.
+	Name, Directory string
+	ServerFlags     []string
+
+	// MayShareServer allows the network to run on the server that the tests of this process share.
+	MayShareServer bool
+	// Warn receives the server's notes.
+	Warn func(note string)
+	// ServerOutput is set when the network starts. It returns what the server has printed since then.
+	ServerOutput func() string
+}
+
+// Option adapts a function to the interface peerster.NetworkOption.
+type Option func(*Network) error
+
+// Apply calls the function.
+func (option Option) Apply(network *Network) error { return option(network) }

@@ -1,0 +1,193 @@
+// This file chooses the engine and the seed for each run of a test, and logs the command that replays a failed run.
+
+package peerstertest
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/peerster/peerster/clients/go"
+	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+var (
+	engineFlag = flag.String("peerster.engine", "", "engine that runs test networks: emulated, local or processes (default: $PEERSTER_TEST_ENGINE, the engine in the network file, or emulated)")
+	seedFlag   = flag.String("peerster.seed", "", "random seed for test networks (default: $PEERSTER_TEST_SEED, the seed in the network file, or a new seed for each run)")
+)
+
+const maxSeed = 1<<53 - 1
+
+var (
+	randomBaseSeed = uint64(rand.Uint32())
+	// packageDirectory is read before any test can change the working directory.
+	packageDirectory, _ = os.Getwd()
+
+	warnOfFixedSeed = sync.OnceFunc(func() {
+		slog.Warn("peerster: every repetition uses the same seed; to try new seeds, remove -peerster.seed, PEERSTER_TEST_SEED, WithSeed or the network file's seed")
+	})
+)
+
+// run is one repetition of one test.
+type run struct {
+	repetition uint64 // starts at 0
+
+	mutex        sync.Mutex // guards the fields below
+	engine       string     // from the flag or the environment
+	seed         uint64     // for networks that have no seed of their own
+	networkSeeds []string   // distinct seeds of the networks
+	hasFileSeed  bool       // true if a network took its seed from its file
+}
+
+// runs tracks tests by name. The repetitions of a test never overlap, even if the test is parallel.
+var runs = struct {
+	sync.Mutex
+	active map[string]*run
+	counts map[string]uint64
+}{active: map[string]*run{}, counts: map[string]uint64{}}
+
+func currentRun(t testing.TB) *run {
+	runs.Lock()
+	defer runs.Unlock()
+	name := t.Name()
+	if r := runs.active[name]; r != nil {
+		return r
+	}
+	r := &run{repetition: runs.counts[name]}
+	runs.active[name] = r
+	runs.counts[name]++
+	t.Cleanup(func() {
+		if t.Failed() {
+			r.logReplayCommand(t)
+		}
+		runs.Lock()
+		defer runs.Unlock()
+		delete(runs.active, name)
+	})
+	return r
+}
+
+// seedKey matches the seed of a network file, in YAML's block or flow style, outside comments.
+var seedKey = regexp.MustCompile(`(?m)^([^#\n]*[{,])?[ \t]*["']?seed["']?[ \t]*:`)
+
+// complete fills in the engine and the seed unless the test has set them.
+func (r *run) complete(request *pb.CreateNetworkRequest) error {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.engine = cmp.Or(*engineFlag, os.Getenv("PEERSTER_TEST_ENGINE"))
+	engine, err := peerster.ParseEngine(r.engine)
+	if err != nil {
+		return fmt.Errorf("check -peerster.engine and PEERSTER_TEST_ENGINE: %w", err)
+	}
+	if request.Program == nil { // An external program determines its engine.
+		request.Engine = cmp.Or(request.Engine, engine)
+	}
+	seed, isFixed, err := chooseSeed(r.repetition)
+	if err != nil {
+		return err
+	}
+	r.seed = seed
+	switch {
+	case request.Seed != nil:
+		isFixed = true
+	case !isFixed && seedKey.MatchString(request.GetNetworkFile()):
+		isFixed, r.hasFileSeed = true, true
+	default:
+		request.Seed = &seed
+	}
+	if isFixed && r.repetition > 0 {
+		warnOfFixedSeed()
+	}
+	return nil
+}
+
+func chooseSeed(repetition uint64) (seed uint64, isFixed bool, err error) {
+	if *seedFlag != "" {
+		seed, err = parseSeed("-peerster.seed", *seedFlag)
+		return seed, true, err
+	}
+	if text := os.Getenv("PEERSTER_TEST_SEED"); text != "" {
+		seed, err = parseSeed("PEERSTER_TEST_SEED", text)
+		return seed, true, err
+	}
+	base := randomBaseSeed
+	if text := os.Getenv("PEERSTER_DEFAULT_SEED"); text != "" {
+		base, err = parseSeed("PEERSTER_DEFAULT_SEED", text)
+	}
+	return (base + repetition) % (maxSeed + 1), false, err
+}
+
+func parseSeed(source, text string) (uint64, error) {
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || seed > maxSeed {
+		return 0, fmt.Errorf("invalid %s value %q: must be an integer between 0 and %d", source, text, uint64(maxSeed))
+	}
+	return seed, nil
+}
+
+func (r *run) addNetwork(network *peerster.Network) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if seed := fmt.Sprint(network.Seed()); !slices.Contains(r.networkSeeds, seed) {
+		r.networkSeeds = append(r.networkSeeds, seed)
+	}
+}
+
+// logReplayCommand logs a command that repeats this run from any directory.
+func (r *run) logReplayCommand(t testing.TB) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if len(r.networkSeeds) == 0 {
+		return
+	}
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	words := append([]string{"go", "test", "-C", packageDirectory, "-count=1", "-run", pattern}, inheritedFlags()...)
+	if r.engine != "" {
+		words = append(words, "-peerster.engine="+r.engine)
+	}
+	if r.hasFileSeed { // The flag would override the file.
+		words = slices.Insert(words, 0, fmt.Sprint("PEERSTER_DEFAULT_SEED=", r.seed))
+	} else {
+		words = append(words, fmt.Sprint("-peerster.seed=", r.seed))
+	}
+	for i, word := range words {
+		words[i] = quoteForShell(word)
+	}
+	t.Logf("seed %s; reproduce with: %s", strings.Join(r.networkSeeds, ", "), strings.Join(words, " "))
+}
+
+// inheritedFlags returns the build tags, -short, and the flags that the test package defines itself.
+func inheritedFlags() (flags []string) {
+	if build, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range build.Settings {
+			if setting.Key == "-tags" {
+				flags = append(flags, "-tags="+setting.Value)
+			}
+		}
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "test.short" || !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "peerster.") {
+			flags = append(flags, "-"+f.Name+"="+f.Value.String())
+		}
+	})
+	return flags
+}
+
+var plainWord = regexp.MustCompile(`^[\w=./:,-]+$`)
+
+func quoteForShell(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

@@ -1,0 +1,99 @@
+// Tests the choice of seeds and engines, and the command that replays a run.
+
+package peerstertest_test
+
+import (
+	"context"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/peerstertest"
+)
+
+func TestRepetitionsUseConsecutiveSeeds(t *testing.T) {
+	t.Setenv("PEERSTER_TEST_SEED", "")
+	setFlag(t, "peerster.seed", "")
+	path := filepath.Join(t.TempDir(), "net.yaml")
+	check(t, os.WriteFile(path, []byte("# seed: 5\nnodes: 2\ntopology: line\n"), 0o600))
+	var seeds []uint64
+	for range 2 {
+		repetition := &failedTest{TB: t}
+		seeds = append(seeds, peerstertest.StartNetwork(repetition).Seed(), peerstertest.StartNetwork(repetition, peerster.WithFile(path)).Seed())
+		repetition.end()
+	}
+	if want := []uint64{seeds[0], seeds[0], seeds[0] + 1, seeds[0] + 1}; !slices.Equal(seeds, want) {
+		t.Errorf("got seeds %v, want %v", seeds, want)
+	}
+}
+
+func TestOptionsOverrideFlagsAndFlagsOverrideVariables(t *testing.T) {
+	expect := func(engine peerster.Engine, seed uint64, options ...peerster.NetworkOption) {
+		t.Helper()
+		info, err := peerstertest.StartNetwork(t, options...).Info(context.Background())
+		if check(t, err); info.Network.Engine != engine || info.Network.Seed != seed {
+			t.Errorf("got %v, want engine %v and seed %d", info.Network, engine, seed)
+		}
+	}
+	t.Setenv("PEERSTER_TEST_ENGINE", "local")
+	t.Setenv("PEERSTER_TEST_SEED", "0")
+	expect(peerster.EngineLocal, 0)
+	setFlag(t, "peerster.engine", "emulated")
+	setFlag(t, "peerster.seed", "2")
+	expect(peerster.EngineEmulated, 2)
+	expect(peerster.EngineLocal, 3, peerster.WithEngine(peerster.EngineLocal), peerster.WithSeed(3))
+}
+
+func TestInvalidVariableFailsTest(t *testing.T) {
+	for _, name := range []string{"PEERSTER_DEFAULT_SEED", "PEERSTER_TEST_SEED", "PEERSTER_TEST_ENGINE"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, "-1")
+			if message := startFailure(t); !strings.Contains(message, name) || !strings.Contains(message, "must be") {
+				t.Errorf("got %q", message)
+			}
+		})
+	}
+}
+
+// startFailure returns the message with which StartNetwork fails the test.
+func startFailure(t *testing.T, options ...peerster.NetworkOption) string {
+	failed := &fatalTest{failedTest: failedTest{TB: t}}
+	defer failed.end()
+	func() {
+		defer func() { _ = recover() }()
+		peerstertest.StartNetwork(failed, options...)
+	}()
+	return failed.message
+}
+
+var isChild = flag.Bool("child", false, "run the part of a test that belongs in a subprocess")
+
+func TestLoggedCommandReplaysFailedRepetition(t *testing.T) {
+	if *isChild {
+		t.Run("it's (odd)", func(t *testing.T) {
+			if seed := peerstertest.StartNetwork(t).Seed(); seed == 778 {
+				t.Error("unlucky seed")
+			}
+		})
+		return
+	}
+	skipIfShort(t)
+	search := exec.Command(os.Args[0], "-test.run="+t.Name(), "-test.count=3", "-child")
+	search.Env = append(os.Environ(), "PEERSTER_DEFAULT_SEED=777", "PEERSTER_TEST_SEED=")
+	found, _ := search.CombinedOutput()
+	commands := regexp.MustCompile(`reproduce with: (.*)`).FindAllStringSubmatch(string(found), -1)
+	if len(commands) != 1 {
+		t.Fatalf("want exactly one failure:\n%s", found)
+	}
+	replay := exec.Command("sh", "-c", commands[0][1])
+	replay.Dir = t.TempDir()
+	if output, _ := replay.CombinedOutput(); strings.Count(string(output), "unlucky seed") != 1 {
+		t.Fatalf("%s did not replay the failure:\n%s", commands[0][1], output)
+	}
+}

@@ -1,0 +1,128 @@
+// This file implements sending messages.
+
+package peerster
+
+import (
+	"context"
+	"unicode/utf8"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+)
+
+// SendOption configures [Node.Send] and [Node.SendBatch]. [WithTimeout] is also a SendOption.
+type SendOption interface{ applyToSend(*sendOptions) }
+
+type sendOptions struct {
+	topic, requestID string
+	destination      *string
+	minReplicas      uint32
+	timeout          *durationpb.Duration
+	isBinary         bool
+}
+
+type sendOption func(*sendOptions)
+
+func (option sendOption) applyToSend(o *sendOptions) { option(o) }
+
+// AsBinary sends the payload as arbitrary bytes instead of text, which requires a cluster. Readers get the bytes from
+// [pb.NodeMessage.GetData].
+//
+//	sent, err := node.Send(ctx, string(image), peerster.AsBinary())
+func AsBinary() SendOption {
+	return sendOption(func(o *sendOptions) { o.isBinary = true })
+}
+
+// WithTopic sets the topic by which readers can filter the message: up to 255 ASCII letters, digits and "._-/:". A topic
+// requires a cluster.
+func WithTopic(topic string) SendOption {
+	return sendOption(func(o *sendOptions) { o.topic = topic })
+}
+
+// WithDestination makes [Node.Send] send a private text message, without a topic, to the named node. The message can be
+// lost. Send fails with reason NO_ROUTE if the node cannot find a route to the destination.
+func WithDestination(name string) SendOption {
+	return sendOption(func(o *sendOptions) { o.destination = &name })
+}
+
+// WithMinReplicas makes the call wait until count nodes, including the sender, have stored the rumor.
+//
+// The call fails with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too
+// long. Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message. In a cluster, the
+// call waits for missing peers, and fails with REPLICAS_UNAVAILABLE, which is safe to retry, if they do not appear in time.
+func WithMinReplicas(count uint32) SendOption {
+	return sendOption(func(o *sendOptions) { o.minReplicas = count })
+}
+
+// WithRequestID sets an idempotency key of up to 128 characters, so that a retry does not publish a duplicate.
+func WithRequestID(id string) SendOption {
+	return sendOption(func(o *sendOptions) { o.requestID = id })
+}
+
+func configureSend(options []SendOption, payloads ...string) (o sendOptions, err error) {
+	for _, option := range options {
+		option.applyToSend(&o)
+	}
+	for _, payload := range payloads {
+		if !o.isBinary && !utf8.ValidString(payload) {
+			return o, &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidText, Message: "the payload is not valid UTF-8: pass AsBinary to send arbitrary bytes"}
+		}
+	}
+	return o, nil
+}
+
+// Send publishes payload (1 to 8,192 bytes) as a rumor. It returns when this node has accepted the message. Pass the
+// response to [Node.AwaitMessage] to wait for delivery at another node. Send fails with reason INVALID_TEXT or
+// TEXT_TOO_LONG if the payload is invalid.
+//
+// The call waits while the node's peers or its disk cannot keep up (backpressure). If [WithTimeout] or the deadline of
+// ctx expires first, it publishes nothing and fails with reason BACKLOG_FULL. Retry after Metadata["retryAfterSeconds"].
+//
+//	sent, err := node.Send(ctx, "hello", peerster.WithTopic("greetings"), peerster.WithMinReplicas(2))
+func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) (*pb.SendMessageResponse, error) {
+	o, err := configureSend(options, payload)
+	if err != nil {
+		return nil, err
+	}
+	request := &pb.SendMessageRequest{Topic: o.topic, RequestId: o.requestID, MinReplicas: o.minReplicas, Timeout: o.timeout}
+	if o.destination != nil {
+		if request.Destination = *o.destination; request.Destination == "" {
+			return nil, invalidRequest("the destination is empty: name a node, or omit WithDestination to publish to all nodes")
+		}
+	}
+	if o.isBinary {
+		request.Payload = &pb.SendMessageRequest_Data{Data: []byte(payload)}
+	} else {
+		request.Payload = &pb.SendMessageRequest_Text{Text: payload}
+	}
+	sent, err := n.RPC.SendMessage(ctx, request)
+	return sent, wrap(err)
+}
+
+// SendBatch publishes 1 to 1,000 rumors in one call, in order and with consecutive IDs. The node accepts either all of
+// them or none. The payloads must fit in 4 MiB in total, and the options apply to the batch as a whole. To wait for the
+// batch at another node, pass the response's Origin and LastId to [Node.AwaitRumors].
+//
+// SendBatch fails like [Node.Send], and with reason INVALID_REQUEST if the batch is empty, is too long or has a
+// destination. If the node rejects a payload, Metadata["index"] is the index of that payload.
+func (n *Node) SendBatch(ctx context.Context, payloads []string, options ...SendOption) (*pb.BatchSendMessagesResponse, error) {
+	o, err := configureSend(options, payloads...)
+	if err != nil {
+		return nil, err
+	}
+	if o.destination != nil {
+		return nil, invalidRequest("a batch cannot have a destination: call Send for each private message")
+	}
+	request := &pb.BatchSendMessagesRequest{Topic: o.topic, RequestId: o.requestID, MinReplicas: o.minReplicas, Timeout: o.timeout}
+	if o.isBinary {
+		for _, payload := range payloads {
+			request.Data = append(request.Data, []byte(payload))
+		}
+	} else {
+		request.Texts = payloads
+	}
+	sent, err := n.RPC.BatchSendMessages(ctx, request)
+	return sent, wrap(err)
+}

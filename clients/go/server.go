@@ -1,0 +1,222 @@
+// This file manages the network servers that StartNetwork starts.
+//
+// A server is either dedicated to one network or shared by the tests of this process. At most one shared server accepts
+// new networks. It is retired if it fails or if the environment has changed, and stops when its last network closes.
+// Every server exits with this process, which holds the server's standard input.
+
+package peerster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/peerster/peerster/clients/go/internal/config"
+	"github.com/peerster/peerster/clients/go/internal/program"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+// StartNetwork starts a network server in a new process and creates a network on it. Without options, the network is an
+// emulated ring of five nodes with a random seed. [Network.Close] stops the server and its nodes. The server also exits
+// when the calling process exits.
+//
+// StartNetwork fails with reason NOT_STARTED if the server does not start, with INVALID_REQUEST or INVALID_SETTING if an
+// option is invalid, and with PROGRAM_FAILED if an external program fails to build or start.
+//
+//	network, err := peerster.StartNetwork(ctx, peerster.WithTopology("line", 3), peerster.WithSeed(7))
+func StartNetwork(ctx context.Context, options ...NetworkOption) (*Network, error) {
+	if err := checkRealTime(); err != nil {
+		return nil, err
+	}
+	c, err := configureNetwork(options)
+	if err != nil {
+		return nil, err
+	}
+	flags, err := serverFlags(c)
+	if err != nil {
+		return nil, err
+	}
+	c.Request.Name, c.Request.PrivateDirectory = c.Name, c.Directory == ""
+	if c.MayShareServer && len(flags) == 0 && c.Name == "" && c.Directory == "" && c.Request.Engine != EngineAttached {
+		return testServers.startNetwork(ctx, c)
+	}
+	server, err := startServer(ctx, c.Directory, flags...)
+	if err != nil {
+		return nil, err
+	}
+	c.ServerOutput = server.process.Output
+	network, err := server.createNetwork(ctx, c)
+	if err != nil {
+		server.process.Stop()
+		return nil, err
+	}
+	network.release = func() error {
+		server.process.Stop()
+		return nil
+	}
+	return network, nil
+}
+
+// serverFlags returns the flags that the network requires of its server.
+func serverFlags(c *config.Network) ([]string, error) {
+	if c.Token != nil {
+		return nil, invalidRequest(`WithToken applies only to a running server: use WithServerFlags("--token-file=FILE") instead`)
+	}
+	flags := c.ServerFlags
+	if c.Request.Program != nil {
+		flags = append(flags, "--allow-programs")
+	}
+	if c.TLS != nil && *c.TLS != "" {
+		directory, err := filepath.Abs(*c.TLS)
+		if err != nil {
+			return nil, notStarted(err)
+		}
+		flags = append(flags, "--tls="+directory)
+	}
+	return flags, nil
+}
+
+// server is a running "peerster network serve" process.
+type server struct {
+	process     *program.Process
+	address     string
+	credentials ConnectOption
+}
+
+func startServer(ctx context.Context, directory string, flags ...string) (*server, error) {
+	args := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
+	process, ready, err := program.StartIn(ctx, Version, directory, args...)
+	if err != nil {
+		return nil, notStarted(err)
+	}
+	return &server{process: process, address: ready["address"].(string), credentials: credentialsFor(ready)}, nil
+}
+
+// createNetwork creates a network that has a connection of its own.
+func (s *server) createNetwork(ctx context.Context, c *config.Network) (*Network, error) {
+	s.credentials(&c.Connection)
+	return connectNetwork(ctx, s.address, c)
+}
+
+// sharedServer is a server in a serverPool, whose mutex guards networkCount and hasFailed.
+type sharedServer struct {
+	*server
+	fingerprint []string
+	// control is the client for probes and deletions. Its connection is independent of any test's calls.
+	control      npb.NetworkServiceClient
+	closeControl func() error
+	networkCount int
+	hasFailed    bool
+}
+
+func startSharedServer(ctx context.Context, fingerprint []string) (*sharedServer, error) {
+	// The server writes nothing to its working directory, because every network has a private directory.
+	server, err := startServer(ctx, os.TempDir())
+	if err != nil {
+		return nil, err
+	}
+	connection, err := dial(server.address, configureConnection(server.credentials))
+	if err != nil {
+		server.process.Stop()
+		return nil, err
+	}
+	control := npb.NewNetworkServiceClient(connection)
+	return &sharedServer{server: server, fingerprint: fingerprint, control: control, closeControl: connection.Close}, nil
+}
+
+func (s *sharedServer) isResponsive() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), sharedServerTimeout)
+	defer cancel()
+	_, err := s.control.ListNetworks(ctx, &npb.ListNetworksRequest{PageSize: 1})
+	return err == nil
+}
+
+// deleteNetwork deletes the network if it exists.
+func (s *sharedServer) deleteNetwork(name string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), sharedServerTimeout)
+	defer cancel()
+	_, err := s.control.DeleteNetwork(ctx, &npb.DeleteNetworkRequest{Network: name})
+	if err = wrap(err); ReasonOf(err) == ReasonUnknownNetwork {
+		return nil
+	}
+	return err
+}
+
+type serverPool struct {
+	mutex         sync.Mutex
+	current       *sharedServer // accepts new networks; may be nil
+	lastNetworkID int
+}
+
+var testServers serverPool
+
+func (p *serverPool) startNetwork(ctx context.Context, c *config.Network) (*Network, error) {
+	server, name, err := p.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.Request.Name, c.ServerOutput = name, server.process.FutureOutput()
+	network, err := server.createNetwork(ctx, c)
+	if err != nil {
+		// Unless the server has rejected the request, it may still create the network, even after a deletion.
+		p.release(server, ReasonOf(err) == "")
+		return nil, err
+	}
+	network.release = sync.OnceValue(func() error {
+		err := server.deleteNetwork(name)
+		p.release(server, err != nil)
+		return err
+	})
+	return network, nil
+}
+
+// acquire returns a working server and an unused network name. The caller must release the server.
+func (p *serverPool) acquire(ctx context.Context) (*sharedServer, string, error) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	fingerprint, err := program.Fingerprint(ctx, Version)
+	if err != nil {
+		return nil, "", notStarted(err)
+	}
+	if server := p.current; server != nil {
+		server.hasFailed = !server.isResponsive()
+		if server.hasFailed || !slices.Equal(server.fingerprint, fingerprint) {
+			p.current = nil
+			p.stopIfUnused(server)
+		}
+	}
+	if p.current == nil {
+		if p.current, err = startSharedServer(ctx, fingerprint); err != nil {
+			return nil, "", err
+		}
+	}
+	p.current.networkCount++
+	p.lastNetworkID++
+	return p.current, fmt.Sprint("test-", p.lastNetworkID), nil
+}
+
+func (p *serverPool) release(server *sharedServer, hasFailed bool) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	server.networkCount--
+	server.hasFailed = server.hasFailed || hasFailed
+	if hasFailed && server == p.current {
+		p.current = nil
+	}
+	p.stopIfUnused(server)
+}
+
+// stopIfUnused stops a server that is retired and has no networks. The caller must hold the mutex.
+func (p *serverPool) stopIfUnused(server *sharedServer) {
+	if server == p.current || server.networkCount > 0 {
+		return
+	}
+	_ = server.closeControl()
+	if server.hasFailed {
+		server.process.Kill()
+	}
+	server.process.Stop()
+}
