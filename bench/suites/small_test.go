@@ -3,7 +3,6 @@ package suites
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/peerster/peerster/clients/go/peerstertest"
 )
@@ -16,7 +15,7 @@ func TestDelivery(t *testing.T) {
 			if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 				t.Fatal(err)
 			}
-			if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+			if err := network.AwaitConverged(ctx); err != nil {
 				t.Fatal(err)
 			}
 		})
