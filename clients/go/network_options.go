@@ -3,7 +3,6 @@
 package peerster
 
 import (
-	"cmp"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -15,10 +14,7 @@ import (
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-const (
-	defaultTopology  = "ring"
-	defaultNodeCount = 5
-)
+const defaultNodeCount = 5
 
 // NetworkOption configures [StartNetwork] and [OpenNetwork]. Every [ConnectOption] is also a NetworkOption.
 type NetworkOption interface {
@@ -39,9 +35,6 @@ func configureNetwork(options []NetworkOption) (*config.Network, error) {
 func completeTopology(request *npb.CreateNetworkRequest) {
 	if request.Shape == nil {
 		request.Shape = &npb.CreateNetworkRequest_Topology{Topology: &npb.Topology{Nodes: defaultNodeCount}}
-	}
-	if topology := request.GetTopology(); topology != nil && len(request.Join) == 0 {
-		topology.Name = cmp.Or(topology.Name, defaultTopology)
 	}
 }
 

@@ -54,13 +54,12 @@ describe.each([
       for await (const message of node.messages()) listed.push(identify(message));
       for (const { watch, read } of readers) {
         read.push(...(await readUntil(watch, `end of round ${round}`)));
-        if (options.cluster === '') {
-          const reset = read.findLastIndex(({ kind }) => kind === MessageKind.MESSAGE_KIND_RESET);
-          expect(read.slice(reset + 1).map(identify), replayHint(seed)).toEqual(listed);
-        } else {
-          const delivered = read.map(identify).filter((each) => listed.includes(each));
-          expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
-        }
+        // A watch in a cluster delivers each rumor once. Any other watch repeats the whole log after a reset.
+        const reset = read.findLastIndex(({ kind }) => kind === MessageKind.MESSAGE_KIND_RESET);
+        const delivered = options.cluster
+          ? read.map(identify).filter((each) => listed.includes(each))
+          : read.slice(reset + 1).map(identify);
+        expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
       }
     }
   });

@@ -149,9 +149,9 @@ def test_reading_a_closed_watch_does_not_advance_virtual_time(create_network: St
 def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
     peerster_node: StartNode,
 ) -> None:
-    keeper = peerster_node("keeper")
+    keeper = peerster_node("keeper", cluster="test", membership=False)
     peer = keeper.gossip_address
-    node = peerster_node("alice", peers=[peer])
+    node = peerster_node("alice", cluster="test", peers=[peer])
     same_address = [f"--gossip-addr={node.gossip_address}"]  # The peer already knows this address.
     proxy = Proxy(node.address)
     watched = Node(proxy.address)
@@ -163,7 +163,7 @@ def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
             if number % 10 == 5:
                 assert node.process is not None
                 node.process.kill()
-                node = peerster_node("alice", peers=[peer], flags=same_address)
+                node = peerster_node("alice", cluster="test", peers=[peer], flags=same_address)
                 proxy.set_target(node.address)
             got.append(next(rumors).text)
             proxy.disconnect()

@@ -146,7 +146,7 @@ export function isCustomStrategy(strategy = ''): boolean {
 }
 
 function toShape(options: NetworkOptions): DeepPartial<CreateNetworkRequest>['shape'] {
-  const { file, nodes, join = [], topology = join.length > 0 ? '' : 'ring' } = options;
+  const { file, nodes, topology = '' } = options;
   if (file !== undefined) {
     const replaced = REPLACED_BY_FILE.filter((key) => options[key] !== undefined).join(', ');
     if (replaced !== '')

@@ -89,7 +89,6 @@ ExternalProgramOrDirectory = ExternalProgram | str | os.PathLike[str]
 Topology = str | Sequence[tuple[str, str]]
 """The name of a topology, or a list of links."""
 
-_MIN_RING_NODES = 3
 _DEFAULT_NODE_COUNT = 5
 
 
@@ -178,8 +177,6 @@ def build_create_request(
     links = pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss or 0)
     request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links))
     node_count = _DEFAULT_NODE_COUNT if nodes is None else nodes
-    if topology is None and not join:
-        topology = "ring" if node_count >= _MIN_RING_NODES else "line"
     if topology is None or isinstance(topology, str):
         request.topology.CopyFrom(pb.Topology(name=topology or "", nodes=node_count))
     elif nodes is None:

@@ -1163,8 +1163,9 @@ export interface NewNode_SettingsEntry {
 /** A generated network topology. */
 export interface Topology {
   /**
-   * Required. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
+   * Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
    * `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
+   * Otherwise, the default is `ring`, or `line` for fewer than three nodes.
    */
   name: string;
   /** Required. The number of nodes to create. */

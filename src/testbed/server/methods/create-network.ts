@@ -414,7 +414,7 @@ function* readGraph(
     if (names.length > nodes)
       throw invalidRequest(`too many names: got ${names.length} for a topology of ${nodes} nodes`);
     const all = Array.from({ length: nodes }, (_, at) => names[at] ?? `n${at + 1}`);
-    const topology = name === '' && request.join.length > 0 ? [] : name;
+    const topology = name || (request.join.length > 0 ? [] : defaultTopology(nodes));
     return { nodes: scenarioNodesFor(request, all, policy), topology, describedLinks: [], notes: [] };
   }
   if (names.length > 0)
@@ -428,6 +428,11 @@ function* readGraph(
   const all = seeds.length === 0 ? linked : [...new Set([...linked, ...seeds])];
   checkSize(engine, all.length);
   return { nodes: scenarioNodesFor(request, all, policy), topology: links, describedLinks: described, notes };
+}
+
+/** Returns a ring, unless there are too few nodes to form one. */
+function defaultTopology(nodeCount: number): string {
+  return nodeCount < 3 ? 'line' : 'ring';
 }
 
 function* readNamedGraph(shape: CreateNetworkRequest['shape'], addNote: AddNote): Incremental<NamedGraph> {

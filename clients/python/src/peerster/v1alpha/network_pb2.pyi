@@ -1232,8 +1232,9 @@ class Topology(google.protobuf.message.Message):
     NAME_FIELD_NUMBER: builtins.int
     NODES_FIELD_NUMBER: builtins.int
     name: builtins.str
-    """Required. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
+    """Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
     `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
+    Otherwise, the default is `ring`, or `line` for fewer than three nodes.
     """
     nodes: builtins.int
     """Required. The number of nodes to create."""
