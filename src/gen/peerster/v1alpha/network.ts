@@ -17627,6 +17627,7 @@ export const NetworkServiceDefinition = {
      *
      * A network has converged when the effects of all earlier calls have settled:
      *
+     * - At least one node is up or paused, unless the network has no nodes.
      * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
      *   continuously.
      * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
@@ -17994,6 +17995,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *
    * A network has converged when the effects of all earlier calls have settled:
    *
+   * - At least one node is up or paused, unless the network has no nodes.
    * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
    *   continuously.
    * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
@@ -18316,6 +18318,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *
    * A network has converged when the effects of all earlier calls have settled:
    *
+   * - At least one node is up or paused, unless the network has no nodes.
    * - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
    *   continuously.
    * - Nodes that are up have saved their messages, so their watches deliver them without further network time.
