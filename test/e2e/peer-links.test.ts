@@ -69,6 +69,16 @@ test.each(ENGINE_KINDS)('an added peer is subject to faults until both ends remo
   expect([await links(), (await n3.listPeers({})).peers]).toEqual([['n1 n2'], []]);
 });
 
+test.each(ENGINE_KINDS)('AddLinks restores a peer that one end has removed (%s)', async (engine) => {
+  const { networks, nodes, node, wait, isolate } = await openLine(engine);
+  await isolate('n2'); // Otherwise, n1 would discover n2 again from its packets.
+  await wait();
+  await node('n1').removePeer({ address: 'n2' });
+  expect((await node('n1').listPeers({})).peers).toEqual([]);
+  await networks.addLinks({ links: [{ a: 'n2', b: 'n1' }] });
+  expect((await node('n1').listPeers({})).peers).toMatchObject([{ address: nodes[1]?.gossipAddress }]);
+});
+
 test('events name a peer by its gossip address, which survives a restart', async () => {
   const { networks, nodes, node } = await openLine('local');
   await networks.crashNodes({ nodes: { names: ['n2'] } });

@@ -103,6 +103,8 @@ export interface Engine {
    * linked.
    */
   unlink(a: number, b: number): Promise<void>;
+  /** Makes a linked node a peer of `node` again, for example after RemovePeer. Has no effect if it is still a peer. */
+  restorePeer(node: number, other: number): Promise<void>;
   areLinked(a: number, b: number): boolean;
   /** Returns a node's neighbors, in no particular order. */
   neighbors(node: number): Neighbors;

@@ -105,7 +105,7 @@ class ResumeTokens {
   /**
    * Returns the time from when the watch found a node unavailable to when that node accepted a message, in
    * milliseconds. Returns Infinity if the node was never unavailable. A negative result means that the message predates
-   * the watch. Zero is ambiguous, because virtual time may not have advanced.
+   * the watch.
    */
   ageOf(node: string, acceptedAt: number): number {
     return acceptedAt - Number(this.absentAt(node) ?? Number.NEGATIVE_INFINITY);

@@ -36,9 +36,14 @@ export function describeAvailableNodes(engine: Engine): string {
 
 /**
  * Returns the indexes of the selected nodes, sorted and without duplicates. Throws UNKNOWN_NODE, or INVALID_REQUEST if
- * the selection is empty or invalid.
+ * the selection is empty or invalid. With `ignoreRemoved`, a name or an end of a range may refer to a removed node.
  */
-export function selectNodes(engine: Engine, selection: NodeSelection | undefined, random: Random): number[] {
+export function selectNodes(
+  engine: Engine,
+  selection: NodeSelection | undefined,
+  random: Random,
+  { ignoreRemoved = false } = {},
+): number[] {
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no nodes selected; specify node names or select all nodes');
   const ranges = selection.names.filter(isRangeOrGlob).length;
@@ -48,7 +53,7 @@ export function selectNodes(engine: Engine, selection: NodeSelection | undefined
     );
   const found = selection.all
     ? presentNodes(engine)
-    : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
+    : [...new Set(selection.names.flatMap((name) => resolveName(engine, name, ignoreRemoved)))];
   return sampleNodes(found.sort(byNumber), selection.count, random);
 }
 
@@ -82,10 +87,12 @@ function presentNodes(engine: Engine): number[] {
 }
 
 /** Returns the nodes that match a name, a range or a glob pattern. */
-function resolveName(engine: Engine, text: string): number[] {
-  if (engine.find(text) !== undefined) return [resolveNodeIndex(engine, text)];
+function resolveName(engine: Engine, text: string, ignoreRemoved: boolean): number[] {
+  const named = engine.find(text);
+  if (named !== undefined)
+    return ignoreRemoved && engine.state(named) === 'removed' ? [] : [resolveNodeIndex(engine, text)];
   const range = /^(.+)\.\.(.+)$/.exec(text);
-  if (range !== null) return nodesInRange(engine, range[1] as string, range[2] as string);
+  if (range !== null) return nodesInRange(engine, range[1] as string, range[2] as string, ignoreRemoved);
   if (!isGlob(text)) return [resolveNodeIndex(engine, text)];
   const found = presentNodes(engine).filter((node) =>
     matchesGlob(text.normalize(), (engine.names[node] as string).normalize()),
@@ -94,8 +101,10 @@ function resolveName(engine: Engine, text: string): number[] {
   return found;
 }
 
-function nodesInRange(engine: Engine, first: string, last: string): number[] {
-  const [from, to] = [resolveNodeIndex(engine, first), resolveNodeIndex(engine, last)];
+function nodesInRange(engine: Engine, first: string, last: string, ignoreRemoved: boolean): number[] {
+  const resolveEnd = (name: string): number =>
+    (ignoreRemoved ? engine.find(name) : undefined) ?? resolveNodeIndex(engine, name);
+  const [from, to] = [resolveEnd(first), resolveEnd(last)];
   if (from > to)
     throw invalidRequest(`invalid range "${first}..${last}": the nodes are in reverse order; use ${last}..${first}`);
   return presentNodes(engine).filter((node) => node >= from && node <= to);

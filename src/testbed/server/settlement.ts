@@ -4,7 +4,7 @@
 import type { Member } from '../../core/protocol/member.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { isInTransit } from '../checker/undelivered.js';
-import { createTrueForAllIndexesCheck } from '../engines/convergence.js';
+import { createTrueForAllIndexesCheck, isRunning } from '../engines/convergence.js';
 import type { HostedNetwork } from './hosted-network.js';
 import { MemberAgreement, type MemberView } from './member-agreement.js';
 
@@ -70,6 +70,7 @@ export class Settlement {
   private describePending(): string | undefined {
     const { engine, tracer, stoppingNodes } = this.hosted;
     const isUp = (node: number): boolean => engine.state(node) === 'up';
+    if (this.areAllDown()) return 'all nodes are down; restart at least one node';
     const stopping = [...stoppingNodes].find(isUp);
     if (stopping !== undefined) return `${engine.names[stopping]} is shutting down`;
     const unavailable = [...this.unavailable].find(isUp);
@@ -82,6 +83,13 @@ export class Settlement {
     const difference = this.agreement?.describeDifference();
     if (difference === undefined && engine.time.isVirtual) this.agreedAt = engine.time.now;
     return difference;
+  }
+
+  /** Reports whether the network has nodes, but none is running or paused. All other conditions then hold vacuously. */
+  private areAllDown(): boolean {
+    const { engine } = this.hosted;
+    if (engine.names.some((_, node) => isRunning(engine, node))) return false;
+    return engine.names.some((_, node) => engine.state(node) === 'down');
   }
 
   private viewOf(index: number): MemberView | undefined {

@@ -110,7 +110,7 @@ test('nodes can be crashed, restarted with or without state, paused, resumed, ad
   });
   expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
     reason: 'INVALID_STATE',
-    message: 'cannot pause n3 because it is down; use RestartNodes to restart it',
+    message: 'cannot pause n3 because it is down; restart it first',
   });
   const others = { names: ['n1', 'n5'] };
   for (const method of ['pauseNodes', 'resumeNodes'] as const)

@@ -191,8 +191,9 @@ class AttachedInstance extends RemoteInstance {
   }
 
   /** Sends the node its current view of the network, from which the node derives its peers. */
-  override addPeer(): Promise<void> {
-    return this.attachment.update();
+  override async addPeer(address: string): Promise<void> {
+    await this.attachment.update();
+    await super.addPeer(address); // The view alone does not restore a peer that a client has removed.
   }
 
   override removePeer(): Promise<void> {

@@ -312,6 +312,12 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.disconnect(a, b);
   }
 
+  async restorePeer(index: number, other: number): Promise<void> {
+    if (this.hasPeer(index, other)) return;
+    this.changeNode(index, { other, isLinked: true });
+    this.time.scheduleSlice();
+  }
+
   areLinked(a: number, b: number): boolean {
     return this.links.has(a, b);
   }
@@ -376,11 +382,15 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
    * Removes the link after a node has dropped a peer. The link stays if the other node still lists this node as a peer.
    */
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
-    // The other node may not have been created yet. If so, it will list this node as a peer when it starts.
-    const core: Node | undefined = this.node(other);
-    const deferred = this.nodes.at(other).deferred?.changes.findLast((change) => change.other === index);
-    const isKnown = deferred?.isLinked ?? (core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0);
-    if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
+    if (this.areLinked(index, other) && !this.hasPeer(other, index)) this.removeLink(index, other, isCut);
+  }
+
+  /** Reports whether a node lists a linked node as a peer, or will do so when it is up again. */
+  private hasPeer(index: number, other: number): boolean {
+    // The node may not have been created yet. If so, it will list the other node as a peer when it starts.
+    const core: Node | undefined = this.node(index);
+    const deferred = this.nodes.at(index).deferred?.changes.findLast((change) => change.other === other);
+    return deferred?.isLinked ?? (core === undefined || core.neighbors.indexOf(this.peer(other)) >= 0);
   }
 
   /**

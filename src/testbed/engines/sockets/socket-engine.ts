@@ -282,6 +282,15 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     });
   }
 
+  restorePeer(node: number, other: number): Promise<void> {
+    return this.command([node, other], async () => {
+      const { unlisted } = this.slotOf(node);
+      if (!unlisted.has(other)) return;
+      await this.addPeer(node, other);
+      unlisted.delete(other);
+    });
+  }
+
   async changePeer(node: number, change: PeerChange, address: string): Promise<string> {
     const other = await this.findByAddress(address);
     if (other !== undefined && this.chosenLinks !== undefined)

@@ -1,7 +1,6 @@
 // NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
 // before they change anything.
 
-import { apiError } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { checkSettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -71,9 +70,13 @@ export function addNodes(
   });
 }
 
-/** Links two nodes, unless they are already linked. */
+/** Makes two nodes peers of each other, and creates their link if it does not exist. */
 async function link({ engine, commands }: HostedNetwork, a: number, b: number): Promise<void> {
-  if (engine.areLinked(a, b)) return;
+  if (engine.areLinked(a, b)) {
+    await engine.restorePeer(a, b);
+    await engine.restorePeer(b, a);
+    return;
+  }
   await engine.link(a, b);
   commands.add({ $case: 'link', value: { a: engine.names[a] as string, b: engine.names[b] as string } });
 }
@@ -133,7 +136,10 @@ export function applyNodeCommand(
   selection: api.NodeSelection | undefined,
 ): Promise<{ names: string[] }> {
   return hosted.runExclusively(async () => {
-    const nodes = command === 'remove' ? selectToRemove(hosted, selection) : selectToChange(hosted, selection, command);
+    const nodes =
+      command === 'remove'
+        ? selectNodes(hosted.engine, selection, hosted.random, { ignoreRemoved: true })
+        : selectToChange(hosted, selection, command);
     await Promise.all(nodes.map((node) => hosted.engine[command](node)));
     const names = namesOf(hosted.engine, nodes);
     if (names.length > 0) hosted.commands.add(toTimelineCommand({ do: command, nodes: names }));
@@ -146,8 +152,8 @@ function namesOf({ names }: Engine, nodes: readonly number[]): string[] {
 }
 
 /**
- * Restarts nodes, and first crashes those that are running. Throws UNSUPPORTED, UNKNOWN_NODE or INVALID_REQUEST before
- * changing any node.
+ * Restarts nodes, and first crashes those that are running. Throws UNSUPPORTED, UNKNOWN_NODE, INVALID_REQUEST or
+ * INVALID_STATE before changing any node.
  */
 export function restartNodes(
   hosted: HostedNetwork,
@@ -155,7 +161,7 @@ export function restartNodes(
 ): Promise<api.AddNodesResponse> {
   return hosted.runExclusively(async () => {
     const { engine } = hosted;
-    const nodes = selectNodes(engine, selection, hosted.random);
+    const nodes = selectAtLeastOne(hosted, selection);
     // By default, nodes lose their state, because that is the only kind of restart that all engines support.
     const memoryKind = readRestartMemory(memory, 'lost');
     if (memoryKind === 'kept') for (const node of nodes) engine.checkCanKeepState(node);
@@ -220,40 +226,37 @@ function checkLinkEnds(a: string, b: string): void {
  * would otherwise pass without the fault that it meant to inject.
  */
 function selectToChange(
-  { engine, random }: HostedNetwork,
+  hosted: HostedNetwork,
   selection: api.NodeSelection | undefined,
   command: NodeCommand,
 ): readonly number[] {
+  const { engine, random } = hosted;
   const { names = [], all = false, count = 0 } = selection ?? {};
   const canChange = (node: number): boolean => SOURCE_STATES[command].some((state) => state === engine.state(node));
-  const selected = selectNodes(engine, { names, all, count: 0 }, random);
+  const isCleanup = command === 'resume' && (all || names.includes('*'));
+  const unsampled = { names, all, count: 0 };
+  const selected = isCleanup ? selectNodes(engine, unsampled, random) : selectAtLeastOne(hosted, unsampled);
   const eligible = selected.filter(canChange);
   if (count > 0) return sampleNodes(eligible, count, random);
-  const isCleanup = command === 'resume' && (all || names.includes('*'));
   const named = new Set(names.map((name) => engine.find(name)));
-  const refused = selected.find((node) => !canChange(node) && (named.has(node) || eligible.length === 0));
-  if (refused === undefined || isCleanup) return eligible;
+  const isIneffective = eligible.length === 0 && !isCleanup;
+  const refused = selected.find((node) => !canChange(node) && (named.has(node) || isIneffective));
+  if (refused === undefined) return eligible;
   const state = engine.state(refused);
-  throw apiError('INVALID_STATE', (term) => {
-    const problem = `cannot ${command} ${engine.names[refused]} because it is`;
-    if (state === 'down') return `${problem} down; use ${term('RestartNodes')} to restart it`;
-    if (state === 'paused') return `${problem} already paused; use ${term('ResumeNodes')} to resume it`;
-    return `${problem} not paused`;
-  });
+  throw new PeersterError(
+    'INVALID_STATE',
+    `cannot ${command} ${engine.names[refused]} because it is ${describeRefusal(state)}`,
+  );
 }
 
-/** Returns the selected nodes. Names of nodes that were already removed are ignored, so that removal is idempotent. */
-function selectToRemove(
-  { engine, random }: HostedNetwork,
-  selection: api.NodeSelection | undefined,
-): readonly number[] {
-  const { names = [], all = false, count = 0 } = selection ?? {};
-  const remaining = names.filter((name) => !name.split('..').every((end) => isRemoved(engine, end)));
-  if (!all && names.length > 0 && remaining.length === 0) return [];
-  return selectNodes(engine, { names: remaining, all, count }, random);
+function describeRefusal(state: NodeState): string {
+  if (state === 'down') return 'down; restart it first';
+  return state === 'paused' ? 'already paused; resume it first' : 'not paused';
 }
 
-function isRemoved(engine: Engine, name: string): boolean {
-  const node = engine.find(name);
-  return node !== undefined && engine.state(node) === 'removed';
+/** Like `selectNodes`, but throws INVALID_STATE if all nodes of an empty network are selected. */
+function selectAtLeastOne({ engine, random }: HostedNetwork, selection: api.NodeSelection | undefined): number[] {
+  const nodes = selectNodes(engine, selection, random);
+  if (nodes.length === 0) throw new PeersterError('INVALID_STATE', 'the network has no nodes; add a node first');
+  return nodes;
 }
