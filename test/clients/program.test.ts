@@ -1,20 +1,10 @@
-import type * as FileSystem from 'node:fs';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Program } from '../../clients/typescript/src/testing/program.js';
 import { newDirectory } from '../support/test-directory.js';
-
-const removal = vi.hoisted(() => ({ fails: false }));
-vi.mock('node:fs', async (load) => {
-  const fs = await load<typeof FileSystem>();
-  const remove: typeof FileSystem.rmSync = (...args) => {
-    if (removal.fails) throw new Error('ENOTEMPTY');
-    fs.rmSync(...args);
-  };
-  return { ...fs, rmSync: remove };
-});
 
 test('stopping a program removes its directory and ignores a failed removal', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-program-'));
@@ -23,14 +13,19 @@ test('stopping a program removes its directory and ignores a failed removal', as
   vi.stubEnv('PEERSTER_PROGRAM', script);
   const [stopped, program] = [new Program([]), new Program([])];
   onTestFinished(() => {
-    removal.fails = false;
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
     vi.unstubAllEnvs();
     for (const each of [directory, program.directory]) rmSync(each, { recursive: true });
   });
   await program.ready();
   await stopped.stop();
   expect(existsSync(stopped.directory)).toBe(false);
-  removal.fails = true;
+  // Test files share loaded modules, so `vi.mock` would have no effect if another file has already imported `Program`.
+  vi.spyOn(fs, 'rmSync').mockImplementation(() => {
+    throw new Error('ENOTEMPTY');
+  });
+  syncBuiltinESMExports();
   await program.stop(); // Must neither throw nor cause an unhandled rejection.
   await new Promise((resolve) => setImmediate(resolve));
   expect(program.output).toEqual([]);

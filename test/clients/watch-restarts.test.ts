@@ -1,10 +1,14 @@
 // Compares watches with ListMessages while nodes crash, restart and lose their data at random.
 
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Network } from '../../clients/typescript/src/network.js';
+import { Network } from '../../clients/typescript/src/network.js';
+import { toCreateRequest } from '../../clients/typescript/src/network-options.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { MessageKind, type NodeMessage } from '../../src/gen/peerster/v1/node.js';
+import type { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { createEmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
+import { connectToRegistry } from '../../src/testbed/server/in-process-connection.js';
+import { NetworkRegistry } from '../../src/testbed/server/network-registry.js';
 import { replayHint, seeds } from '../support/seeds.js';
 
 const NAMES = ['n1', 'n2', 'n3'];
@@ -24,11 +28,14 @@ async function readUntil(watch: AsyncIterator<NodeMessage, void>, text: string):
 }
 
 /** Restarts some nodes, and publishes messages whose IDs and texts can both repeat those of earlier messages. */
-async function disturb(network: Network, random: Random): Promise<void> {
+async function disturb(network: Network, engine: EmulatedEngine, random: Random): Promise<void> {
   const victims = random.below(2) === 0 ? NAMES : [NAMES[random.below(NAMES.length)] as string];
   await network.kill(victims);
   await network.advance(1_000 * random.below(2));
-  await network.restart(victims, { keepMemory: random.below(4) === 0 });
+  const keepMemory = random.below(4) === 0;
+  for (const name of victims)
+    if (!keepMemory && random.below(2) === 0) engine.logDisks?.diskOf(NAMES.indexOf(name))?.replace(new Map());
+  await network.restart(victims, { keepMemory });
   await network.awaitConverged();
   for (const node of network) for (let count = random.below(3); count > 0; count--) await node.send('same text');
   await network.awaitConverged();
@@ -41,13 +48,16 @@ describe.each([
   { cluster: 'test', storage: true },
 ])('with %o', (options) => {
   test.each(seeds(2))('watches deliver what ListMessages returns across restarts (seed %i)', async (seed) => {
-    const network = await createEmbeddedNetwork({ topology: 'line', nodes: NAMES.length, seed, ...options });
+    const registry = new NetworkRegistry(undefined, ['emulated']);
+    const request = toCreateRequest({ topology: 'line', nodes: NAMES.length, seed, ...options });
+    const network = await Network.create(connectToRegistry(registry), request, {});
+    const engine = registry.find(network.name).engine as EmulatedEngine;
     onTestFinished(() => network.close());
     const node = network.node(WATCHED);
     const readers = [await node.watch(), await network.watch()].map((watch) => ({ watch, read: [] as NodeMessage[] }));
     const random = new Random(seed);
     for (let round = 0; round < ROUNDS; round++) {
-      await disturb(network, random);
+      await disturb(network, engine, random);
       await node.send(`end of round ${round}`);
       await network.awaitConverged();
       const listed: string[] = [];
@@ -60,6 +70,9 @@ describe.each([
           ? read.map(identify).filter((each) => listed.includes(each))
           : read.slice(reset + 1).map(identify);
         expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
+        const rumors = read.filter(({ kind }) => kind === MessageKind.MESSAGE_KIND_RUMOR).map(identify);
+        const duplicates = rumors.filter((rumor, at) => rumors.indexOf(rumor) !== at);
+        expect(options.cluster ? duplicates : [], replayHint(seed)).toEqual([]);
       }
     }
   });

@@ -33,9 +33,9 @@ async function connectThrough(proxy: TcpProxy): Promise<Node> {
   return node;
 }
 
-test('a watch yields each rumor once despite lost connections and node crashes', async () => {
-  const publisher = await start('publisher');
-  const options = { peers: [publisher], flags: ['-set=antiEntropy=100'] };
+test('a watch in a cluster yields each rumor once despite lost connections and node crashes', async () => {
+  const publisher = await start('publisher', { flags: ['--cluster=test'] });
+  const options = { peers: [publisher], flags: ['--cluster=test', '-set=antiEntropy=100'] };
   let node = await start('alice', options);
   // Reuse the gossip address after each crash, so that the publisher still reaches the node.
   options.flags.push(`-gossipAddr=${node.gossipAddress}`);
