@@ -158,8 +158,10 @@ func retryAdvice(method string) string {
 	switch method {
 	case "SendMessage", "BatchSendMessages":
 		advice = "a retry publishes a duplicate unless both calls have the same request ID"
-	case "CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil":
+	case "CreateNetwork", "AddNodes", "RestartNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil":
 		advice = "check whether it did before retrying, because a retry repeats the operation"
+	case "CrashNodes", "PauseNodes", "ResumeNodes", "RemoveLinks":
+		advice = "check whether it did before retrying, because a retry then fails"
 	}
 	return "; the call may still take effect: " + advice
 }

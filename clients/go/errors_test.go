@@ -67,7 +67,7 @@ func TestDeadlineErrorIncludesRetryAdvice(t *testing.T) {
 	isSilent = true
 	calls := map[string]func(context.Context) error{
 		"GetReport received no response within 50ms": func(ctx context.Context) error { _, err := network.Report(ctx); return err },
-		"CrashNodes received no response within 50ms; the call may still take effect: it is safe to retry": func(ctx context.Context) error {
+		"CrashNodes received no response within 50ms; the call may still take effect: check whether it did before retrying, because a retry then fails": func(ctx context.Context) error {
 			return network.Kill(ctx, "n1")
 		},
 		"AddFaults received no response within 50ms; the call may still take effect: check whether it did before retrying, because a retry repeats the operation": func(ctx context.Context) error {

@@ -31,7 +31,7 @@ func configureNetwork(options []NetworkOption) (*config.Network, error) {
 	return c, nil
 }
 
-// completeTopology fills in the default node count and, unless the nodes choose their neighbors, the default topology.
+// completeTopology fills in the default node count. The server chooses the default topology.
 func completeTopology(request *npb.CreateNetworkRequest) {
 	if request.Shape == nil {
 		request.Shape = &npb.CreateNetworkRequest_Topology{Topology: &npb.Topology{Nodes: defaultNodeCount}}

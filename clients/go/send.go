@@ -62,6 +62,7 @@ func WithRequestID(id string) SendOption {
 }
 
 func configureSend(options []SendOption, payloads ...string) (o sendOptions, err error) {
+	o.timeout = durationpb.New(nodeWaitTimeout)
 	for _, option := range options {
 		option.applyToSend(&o)
 	}
@@ -77,8 +78,9 @@ func configureSend(options []SendOption, payloads ...string) (o sendOptions, err
 // response to [Node.AwaitMessage] to wait for delivery at another node. Send fails with reason INVALID_TEXT or
 // TEXT_TOO_LONG if the payload is invalid.
 //
-// The call waits while the node's peers or its disk cannot keep up (backpressure). If [WithTimeout] or the deadline of
-// ctx expires first, it publishes nothing and fails with reason BACKLOG_FULL. Retry after Metadata["retryAfterSeconds"].
+// The call waits while the node's peers or its disk cannot keep up (backpressure). If [WithTimeout] (default: 10
+// seconds) or the deadline of ctx expires first, it publishes nothing and fails with reason BACKLOG_FULL.
+// Retry after Metadata["retryAfterSeconds"].
 //
 //	sent, err := node.Send(ctx, "hello", peerster.WithTopic("greetings"), peerster.WithMinReplicas(2))
 func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) (*pb.SendMessageResponse, error) {

@@ -3,6 +3,7 @@
 
 import { formatObject, INSPECT } from '../../clients/typescript/src/inspect.js';
 import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
+import { rejectUnknownOptions } from '../../clients/typescript/src/options.js';
 import type { VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
@@ -243,6 +244,7 @@ export class EmbeddedNode implements AsyncDisposable {
    */
   send(payload: string | Uint8Array, options: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
+      rejectUnknownOptions(options, ['destination', ...ATTRIBUTE_NAMES]);
       const content = createContent(payload, pickAttributes(options));
       const { destination } = options;
       const text = destination === undefined ? '' : toPrivateText(content);

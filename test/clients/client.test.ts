@@ -62,7 +62,8 @@ test('the error of a timed-out call states whether a retry is safe', async () =>
   const timedOut = 'timed out; the call may still take effect';
   const calls = [
     [network.report({ signal }), 'GetReport timed out'],
-    [network.kill(['n1'], { signal }), `CrashNodes ${timedOut}, but it is safe to retry`],
+    [network.kill(['n1'], { signal }), `CrashNodes ${timedOut}, so check the result before you retry`],
+    [network.link('n1', 'n2', { signal }), `AddLinks ${timedOut}, but it is safe to retry`],
     [network.partition(['n1'], { signal }), `AddFaults ${timedOut}, so check the result before you retry`],
     [
       network.node('n1').send('hello', { signal }),

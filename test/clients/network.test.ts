@@ -10,7 +10,7 @@ test('the default network is a ring of five nodes', async () => {
 test('runUntil returns at a matching event and fails at the timeout', async () => {
   const network = await openNetwork({ topology: [['a', 'b']] });
   const filter = { kinds: [NetworkEventKind.NETWORK_EVENT_KIND_FAULT] };
-  await network.addFaults([faults.withDuration(500, faults.loss(1))]);
+  await network.addFaults(faults.withDuration(500, faults.loss(1)));
   await expect(network.runUntil(filter, { timeout: 100 })).rejects.toMatchObject({ reason: 'TIMED_OUT' });
   await network.runUntil(filter);
   expect(await network.advance(0)).toBe(500);
@@ -24,13 +24,13 @@ test('the delay option sets the latency of the links', async () => {
 
 test('the server receives the parameters of faults', async () => {
   const network = await openNetwork({});
-  await network.addFaults([
+  await network.addFaults(
     faults.burstLoss(0.1, 0.2, { lossWhenBad: 0.5 }),
     faults.delay(1_000, { maxDelay: 2_000 }),
     faults.corruption(0.3, { at: 'n2' }),
     faults.bandwidth(1_000, { queueBytes: 5_000 }),
     faults.slow('n3', 10),
-  ]);
+  );
   await network.partition('n1', { oneWay: true });
   expect((await network.info()).faults).toMatchObject([
     { kind: { value: { goodToBad: 0.1, badToGood: 0.2, lossWhenBad: 0.5 } } },
@@ -46,6 +46,8 @@ test.for<[string, (network: Network) => Promise<unknown>]>([
   ['no nodes are selected', (network) => network.kill([])],
   ['at least one group', (network) => network.partition()],
   ['list of faults is empty', (network) => network.addFaults([])],
+  ['destination is empty', (network) => network.node('n1').send('secret', { destination: '' })],
+  ['invalid duration NaN', (network) => network.advance(Number.NaN)],
   ['no fault ID', (network) => network.heal([])],
   ['version vector is empty', (network) => network.node('n1').awaitRumors({})],
   ['set rumor.node', (network) => network.explain({ rumor: { origin: 'n1', id: 1, node: '' } })],

@@ -146,3 +146,8 @@ def test_calls_on_a_closed_client_raise_client_closed(alice: Node) -> None:
         with pytest.raises(PeersterError, match="CLIENT_CLOSED"):
             call()
     node.close()
+
+
+def test_send_rejects_an_empty_destination(alice: Node) -> None:
+    with pytest.raises(ValueError, match="the destination is empty"):
+        alice.send("secret", destination="")

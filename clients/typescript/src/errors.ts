@@ -88,7 +88,7 @@ export const CLIENT_CLOSED = 'CLIENT_CLOSED';
  * @example
  * ```ts
  * try {
- *   await node.send('hello', { to: 'bob' });
+ *   await node.send('hello', { destination: 'bob' });
  * } catch (error) {
  *   if (!(error instanceof PeersterError) || error.reason !== 'NO_ROUTE') throw error;
  * }
@@ -160,13 +160,17 @@ export function asTransientError(error: unknown): PeersterError | undefined {
 
 const READ_ONLY_METHOD = /^(Get|List|Watch|Await|Explain)/;
 /**
- * Methods that are not safe to retry, because a second call would repeat their effect. SendMessage and
+ * Methods that are not safe to retry, because a second call would fail or repeat their effect. SendMessage and
  * BatchSendMessages are handled separately.
  */
 const NON_IDEMPOTENT_METHODS = new Set([
   'CreateNetwork',
   'AddNodes',
+  'CrashNodes',
   'RestartNodes',
+  'PauseNodes',
+  'ResumeNodes',
+  'RemoveLinks',
   'AddFaults',
   'RunTimeline',
   'Advance',

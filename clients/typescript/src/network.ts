@@ -304,14 +304,15 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   /**
    * Injects faults. A fault that cannot affect any packet causes a warning on the console.
    *
-   * @param faults - Faults from the `faults` namespace, for example `[faults.loss(0.2)]`.
+   * @param args - Faults such as `faults.loss(0.2)`, or arrays of faults, optionally followed by options.
    * @returns The fault IDs, for {@link Network.heal}.
    * @throws {PeersterError} `INVALID_REQUEST`, or `NAME_IN_USE` if an active fault has the same ID.
    */
-  async addFaults(faults: readonly DeepPartial<Fault>[], options: CallOptions = {}): Promise<readonly string[]> {
+  async addFaults(...args: FaultArguments): Promise<readonly string[]> {
+    const [faults, options] = splitFaultArguments(args);
     if (faults.length === 0)
       throw invalidRequestError('the list of faults is empty; pass a fault such as faults.loss(0.2)');
-    const { ids, notes } = await this.rpc.addFaults({ network: this.name, faults: [...faults] }, options);
+    const { ids, notes } = await this.rpc.addFaults({ network: this.name, faults }, options);
     warnAbout(notes);
     return ids;
   }
@@ -329,7 +330,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    */
   async partition(...groups: NodeArguments<PartitionOptions & CallOptions>): Promise<string> {
     const [selectors, { oneWay = false, ...options }] = splitArguments(groups);
-    return (await this.addFaults([partition(...selectors, { oneWay })], options))[0] as string;
+    return (await this.addFaults(partition(...selectors, { oneWay }), options))[0] as string;
   }
 
   /**
@@ -351,6 +352,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * @returns The time since the network was created, in milliseconds.
    */
   async advance(ms: number, options: CallOptions = {}): Promise<number> {
+    if (!Number.isFinite(ms))
+      throw invalidRequestError(`invalid duration ${ms}: pass a number of milliseconds, for example advance(1_000)`);
     return fromDuration((await this.rpc.advance({ network: this.name, duration: toDuration(ms) }, options)).time);
   }
 
@@ -469,4 +472,19 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 /** Shows the server's notes, which report input that has no effect. */
 function warnAbout(notes: readonly string[]): void {
   for (const note of notes) console.warn(`peerster: ${note}`);
+}
+
+/** Any number of faults or arrays of faults, optionally followed by an options object. */
+export type FaultArguments =
+  | (DeepPartial<Fault> | readonly DeepPartial<Fault>[])[]
+  | [...faults: (DeepPartial<Fault> | readonly DeepPartial<Fault>[])[], options: CallOptions];
+
+/** Separates faults from a trailing options object. */
+function splitFaultArguments(args: FaultArguments): [DeepPartial<Fault>[], CallOptions] {
+  const last = args.at(-1) ?? {};
+  const hasOptions = !Array.isArray(last) && Object.keys(last).every((key) => key === 'signal');
+  return [
+    (hasOptions ? args.slice(0, -1) : args).flat() as DeepPartial<Fault>[],
+    (hasOptions ? last : {}) as CallOptions,
+  ];
 }

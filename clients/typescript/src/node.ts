@@ -42,8 +42,8 @@ export interface SendOptions extends CallOptions {
   /** Number of nodes, including this node, that must store the rumor before the call returns. Default: 1. */
   readonly minReplicas?: number | undefined;
   /**
-   * Maximum wait while the node's backlog is full, and then for `minReplicas`, in milliseconds. Default: 10,000 with
-   * `minReplicas`, and otherwise no limit.
+   * Maximum wait while the node's backlog is full, and then for `minReplicas`, in milliseconds. `Infinity` means no
+   * limit. Default: 10,000.
    */
   readonly timeout?: number | undefined;
 }
@@ -66,8 +66,8 @@ const MAX_PAGE_SIZE = 1_000;
 const MAX_MEMBER_PAGE_SIZE = 10_000;
 
 /** Returns the request fields that control how long a send waits. */
-function toWaitFields(minReplicas: number, timeout = minReplicas > 1 ? DEFAULT_TIMEOUT_MS : undefined) {
-  return timeout === undefined ? { minReplicas } : { minReplicas, timeout: toDuration(timeout) };
+function toWaitFields(minReplicas: number, timeout = DEFAULT_TIMEOUT_MS) {
+  return timeout === Number.POSITIVE_INFINITY ? { minReplicas } : { minReplicas, timeout: toDuration(timeout) };
 }
 
 /**
@@ -201,6 +201,8 @@ export class Node implements AsyncDisposable {
    */
   async send(payload: string | Uint8Array, sendOptions: SendOptions = {}): Promise<SendMessageResponse> {
     rejectUnknownOptions(sendOptions, ['destination', ...SEND_BATCH_OPTIONS]);
+    if (sendOptions.destination === '')
+      throw invalidRequestError('the destination is empty; name a node, or omit destination to publish to all nodes');
     const { destination = '', topic = '', requestId = '', minReplicas = 0, timeout, ...options } = sendOptions;
     const content = payload instanceof Uint8Array ? { data: payload } : { text: payload };
     return this.rpc.sendMessage(

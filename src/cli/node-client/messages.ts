@@ -40,7 +40,7 @@ import {
   withNodeConnection,
 } from './node-client-parser.js';
 import { sendLines } from './send-lines.js';
-import { withSendProgress } from './send-progress.js';
+import { toWaitOptions, withSendProgress } from './send-progress.js';
 
 const LIST_EXAMPLES = [
   'peerster messages',
@@ -263,7 +263,7 @@ async function readBinaryPayload(path: string, io: Io): Promise<Uint8Array> {
 async function sendMessage(payload: string | Uint8Array, flags: SendFlags, io: Io): Promise<void> {
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
   const sent = (node: Node) =>
-    node.send(payload, { destination: flags.to, topic: flags.topic, requestId, minReplicas: flags.minReplicas });
+    node.send(payload, { destination: flags.to, topic: flags.topic, requestId, ...toWaitOptions(flags.minReplicas) });
   const response = await withNodeConnection(flags, (node) =>
     withSendProgress(sent(node), node, flags, io).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
   );

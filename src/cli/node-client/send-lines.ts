@@ -13,7 +13,7 @@ import { formatCount } from '../../text/format.js';
 import { ErrorWithHint, type Io, openStandardInput } from '../io.js';
 import { formatJsonMessage, formatPublisher } from '../output/format-values.js';
 import { type NodeClientFlags, withNodeConnection } from './node-client-parser.js';
-import { withSendProgress } from './send-progress.js';
+import { toWaitOptions, withSendProgress } from './send-progress.js';
 
 /** Size at which a batch is sent even if more lines are available. It is well below the size limit of a request. */
 const MAX_BATCH_BYTES = 1_048_576;
@@ -61,7 +61,7 @@ export async function sendLines(
       await node.info();
       isConnected = true;
       for await (const batch of readBatches(openStandardInput(io, 'one message per line'))) {
-        const call = node.sendBatch(batch.texts, { minReplicas: flags.minReplicas, topic: flags.topic });
+        const call = node.sendBatch(batch.texts, { ...toWaitOptions(flags.minReplicas), topic: flags.topic });
         last = await withSendProgress(call, node, { ...flags, publishedLines: published }, io).catch(
           (error: unknown) => {
             if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;

@@ -1,7 +1,7 @@
 // The progress line of `peerster send`, which explains why the node has not responded yet. A call can wait without a
 // time limit. See "Handle backpressure" in docs/guides/use-the-api.md.
 
-import type { Node } from '../../../clients/typescript/src/node.js';
+import type { Node, SendOptions } from '../../../clients/typescript/src/node.js';
 import type { Node as NodeInfo } from '../../gen/peerster/v1/node.js';
 import { formatCount } from '../../text/format.js';
 import type { Io } from '../io.js';
@@ -57,4 +57,9 @@ function describeWait(info: NodeInfo | undefined, { minReplicas = 0, to }: Pendi
   if (info?.backlogFull && !to)
     return `for a peer to receive a backlog of ${formatCount(info.backlogCount, 'message')}`;
   return info !== undefined && minReplicas > 1 ? `for ${minReplicas} replicas` : 'for the node to respond';
+}
+
+/** Returns the options that control how long a send waits. Only a send that requires replicas has a time limit. */
+export function toWaitOptions(minReplicas = 0): SendOptions {
+  return minReplicas > 1 ? { minReplicas } : { minReplicas, timeout: Number.POSITIVE_INFINITY };
 }

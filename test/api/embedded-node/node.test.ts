@@ -255,3 +255,10 @@ describe('EmbeddedNode', () => {
     expect(node.messages()).toEqual([]);
   });
 });
+
+test('send publishes nothing if the destination is empty or its option is misnamed', async () => {
+  const node = await startNode('alice');
+  await expect(node.send('secret', { to: 'bob' } as never)).rejects.toThrow('unknown option "to"');
+  await expect(node.send('secret', { destination: '' })).rejects.toThrow(/name|route/);
+  expect(node.messages()).toEqual([]);
+});

@@ -48,7 +48,7 @@ function createGreeter(trace: string[]) {
 async function runScenario(options: NetworkOptions): Promise<string[]> {
   const { network, loop } = await open({ nodes: 3, join: ['n1'], ...options });
   await network.awaitConverged();
-  await network.addFaults([faults.loss(0.05), faults.delay(5)]);
+  await network.addFaults(faults.loss(0.05), faults.delay(5));
   const trace: string[] = [];
   const greeters = await loop.start(createGreeter(trace));
   // On a busy machine, overdue timers would otherwise kill n3 before it receives its first snapshot.

@@ -165,8 +165,9 @@ _READ_ONLY_PREFIXES = ("Get", "List", "Watch", "Await", "Explain")
 """Name prefixes of the RPCs that have no side effects."""
 _NON_IDEMPOTENT_METHODS = frozenset(
     {"CreateNetwork", "AddNodes", "RestartNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"}
+    | {"CrashNodes", "PauseNodes", "ResumeNodes", "RemoveLinks"}
 )
-"""RPCs that take effect again if retried. All other RPCs are idempotent, except SendMessage and BatchSendMessages."""
+"""RPCs that fail or take effect again if retried. SendMessage and BatchSendMessages are handled separately."""
 
 
 def describe_timeout(method: str, seconds: float | None) -> str:

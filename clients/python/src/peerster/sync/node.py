@@ -236,7 +236,7 @@ class Node:
         text: str | bytes,
         *,
         topic: str = "",
-        destination: NodeRef = "",
+        destination: NodeRef | None = None,
         request_id: str = "",
         min_replicas: int = 0,
         timeout: Seconds = 10.0,
@@ -265,8 +265,13 @@ class Node:
                 INVALID_STATE for a topic or bytes outside a cluster; BACKLOG_FULL (code RESOURCE_EXHAUSTED) if the
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can
                 retry after ``metadata["retryAfterSeconds"]``.
+            ValueError: If ``destination`` is empty.
         """
-        request = pb.SendMessageRequest(topic=topic, destination=to.name(destination), request_id=request_id)
+        request = pb.SendMessageRequest(topic=topic, request_id=request_id)
+        if destination is not None:
+            request.destination = to.name(destination)
+            if not request.destination:
+                raise ValueError("the destination is empty; name a node, or omit destination to publish to all nodes")
         if isinstance(text, str):
             request.text = text
         else:
