@@ -2547,8 +2547,11 @@ type CreateNetworkRequest struct {
 	// Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
 	// deleted with the network. By default, all networks share the server's working directory.
 	PrivateDirectory bool `protobuf:"varint,26,opt,name=private_directory,json=privateDirectory,proto3" json:"private_directory,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
+	// ignored if `open_existing` finds a network.
+	DefaultSeed   *uint64 `protobuf:"varint,27,opt,name=default_seed,json=defaultSeed,proto3,oneof" json:"default_seed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateNetworkRequest) Reset() {
@@ -2776,6 +2779,13 @@ func (x *CreateNetworkRequest) GetPrivateDirectory() bool {
 		return x.PrivateDirectory
 	}
 	return false
+}
+
+func (x *CreateNetworkRequest) GetDefaultSeed() uint64 {
+	if x != nil && x.DefaultSeed != nil {
+		return *x.DefaultSeed
+	}
+	return 0
 }
 
 type isCreateNetworkRequest_Shape interface {
@@ -9619,7 +9629,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x98\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xd1\n" +
 	"\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
@@ -9650,7 +9660,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"membership\x12D\n" +
 	"\x04tags\x18\x18 \x03(\v20.peerster.v1alpha.CreateNetworkRequest.TagsEntryR\x04tags\x12\x1c\n" +
 	"\tencrypted\x18\x19 \x01(\bR\tencrypted\x12+\n" +
-	"\x11private_directory\x18\x1a \x01(\bR\x10privateDirectory\x1a;\n" +
+	"\x11private_directory\x18\x1a \x01(\bR\x10privateDirectory\x12&\n" +
+	"\fdefault_seed\x18\x1b \x01(\x04H\x02R\vdefaultSeed\x88\x01\x01\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +
@@ -9662,7 +9673,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
 	"\x05shapeB\a\n" +
-	"\x05_seed\"\x9b\x01\n" +
+	"\x05_seedB\x0f\n" +
+	"\r_default_seed\"\x9b\x01\n" +
 	"\fAttachedNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vapi_address\x18\x02 \x01(\tR\n" +

@@ -38,7 +38,9 @@ test('CreateNetwork with open_existing returns an existing network only if the o
   expect((await networks.createNetwork({ ...request, settings: { routeRumorInterval: 0, hopLimit: 9 } })).existed).toBe(
     true,
   ); // The order of the settings does not matter.
-  expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodeCount).toBe(4);
+  expect(
+    (await networks.createNetwork({ name: 'board', openExisting: true, defaultSeed: 9n })).network?.nodeCount,
+  ).toBe(4);
   expect((await networks.createNetwork({ ...request, links: {} })).existed).toBe(true);
   await expect(
     networks.createNetwork({ ...request, seed: 8n, shape: { $case: 'topology', value: { name: 'line', nodes: 4 } } }),

@@ -1322,6 +1322,11 @@ export interface CreateNetworkRequest {
    * deleted with the network. By default, all networks share the server's working directory.
    */
   privateDirectory: boolean;
+  /**
+   * Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
+   * ignored if `open_existing` finds a network.
+   */
+  defaultSeed?: bigint | undefined;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -5569,6 +5574,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     tags: {},
     encrypted: false,
     privateDirectory: false,
+    defaultSeed: undefined,
   };
 }
 
@@ -5656,6 +5662,12 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     }
     if (message.privateDirectory !== false) {
       writer.uint32(208).bool(message.privateDirectory);
+    }
+    if (message.defaultSeed !== undefined) {
+      if (BigInt.asUintN(64, message.defaultSeed) !== message.defaultSeed) {
+        throw new globalThis.Error("value provided for field message.defaultSeed of type uint64 too large");
+      }
+      writer.uint32(216).uint64(message.defaultSeed);
     }
     return writer;
   },
@@ -5890,6 +5902,14 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.privateDirectory = reader.bool();
             continue;
           }
+          case 27: {
+            if (tag !== 216) {
+              break;
+            }
+
+            message.defaultSeed = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5992,6 +6012,11 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         : isSet(object.private_directory)
         ? globalThis.Boolean(object.private_directory)
         : false,
+      defaultSeed: isSet(object.defaultSeed)
+        ? BigInt(object.defaultSeed)
+        : isSet(object.default_seed)
+        ? BigInt(object.default_seed)
+        : undefined,
     };
   },
 
@@ -6090,6 +6115,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.privateDirectory !== false) {
       obj.privateDirectory = message.privateDirectory;
     }
+    if (message.defaultSeed !== undefined) {
+      obj.defaultSeed = message.defaultSeed.toString();
+    }
     return obj;
   },
 
@@ -6174,6 +6202,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     );
     message.encrypted = object.encrypted ?? false;
     message.privateDirectory = object.privateDirectory ?? false;
+    message.defaultSeed = (object.defaultSeed !== undefined && object.defaultSeed !== null)
+      ? BigInt(object.defaultSeed)
+      : undefined;
     return message;
   },
 };

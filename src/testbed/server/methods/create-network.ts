@@ -203,7 +203,8 @@ async function findExisting(
   const found = await networks.findWhenReady(request.name);
   if (found?.request === undefined) return found;
   const original = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
-  const requested = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
+  const compared = { ...request, openExisting: false, defaultSeed: undefined };
+  const requested = CreateNetworkRequest.toJSON(compared) as Record<string, unknown>;
   const other = Object.keys(requested).filter(
     (field) => ![toSortedJson(original[field]), '{}'].includes(toSortedJson(requested[field])),
   );
@@ -242,7 +243,7 @@ function* readScenario(
   const program = readProgram(request.program, policy);
   const attached = readAttached(request, policy);
   const engine = readEngine(request.engine) ?? defaultEngine(program, attached);
-  const seed = readSeed(request.seed) ?? chooseDefaultSeed();
+  const seed = readSeed(request.seed) ?? readSeed(request.defaultSeed) ?? chooseDefaultSeed();
   const programs = programChoices(engine, program ?? defaultProgramFor(engine, policy));
   const scenario: Scenario = {
     ...EMPTY_SCENARIO,
@@ -331,7 +332,7 @@ function* scenarioFromFile(
     );
   for (const { program: each } of scenario.programs) checkDirectory(each);
   if (scenario.attached.length > 0) policy.checkCaller?.('attaching nodes');
-  const seed = readSeed(request.seed) ?? scenario.seed ?? chooseDefaultSeed();
+  const seed = readSeed(request.seed) ?? scenario.seed ?? readSeed(request.defaultSeed) ?? chooseDefaultSeed();
   const engine = readEngine(request.engine) ?? (request.attached.length > 0 ? 'attached' : scenario.engine);
   checkSize(engine, scenario.nodes.length);
   return {
