@@ -3,7 +3,6 @@
 package peerster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -39,7 +38,7 @@ type Network struct {
 	connection *grpc.ClientConn
 	clients    sync.Map // node name to *Node
 	warn       func(note string)
-	release    func() error // frees what StartNetwork acquired; nil for a network from OpenNetwork
+	release    func() // frees what StartNetwork acquired; nil for a network from OpenNetwork
 }
 
 // OpenNetwork returns a client for the named network on the running server at address (host:port). The caller must call
@@ -121,7 +120,7 @@ func (n *Network) Seed() uint64 { return n.seed }
 func (n *Network) Close() error {
 	err := closeConnection(n.connection)
 	if n.release != nil {
-		return cmp.Or(n.release(), err)
+		n.release()
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -129,10 +130,19 @@ func WithSettings(settings map[string]float64) NetworkOption {
 }
 
 // WithStrategy sets the dissemination strategy. The default is [StrategyTree], or [StrategyMongering] with an external
-// program.
+// program. A value with a dot or a slash is the path of a custom strategy, relative to the current directory.
 func WithStrategy(strategy string) NetworkOption {
+	if isCustomStrategy(strategy) {
+		absolute, err := filepath.Abs(strategy)
+		if err != nil {
+			return invalidOption("cannot resolve the strategy %q: %v", strategy, err)
+		}
+		strategy = absolute
+	}
 	return creationOption(func(r *npb.CreateNetworkRequest) { r.Strategy = strategy })
 }
+
+func isCustomStrategy(strategy string) bool { return strings.ContainsAny(strategy, `./\`) }
 
 // WithCluster puts all nodes in the named cluster. Without a cluster, the nodes are compatible with the EPFL course.
 func WithCluster(name string) NetworkOption {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/peerster/peerster/clients/go/internal/config"
@@ -40,7 +41,7 @@ func StartNetwork(ctx context.Context, options ...NetworkOption) (*Network, erro
 		return nil, err
 	}
 	c.Request.Name, c.Request.PrivateDirectory = c.Name, c.Directory == ""
-	if c.MayShareServer && len(flags) == 0 && c.Name == "" && c.Directory == "" && c.Request.Engine != EngineAttached {
+	if c.MayShareServer && len(flags) == 0 && c.Name == "" && c.Directory == "" && !hasServerFlagsInEnvironment() {
 		return testServers.startNetwork(ctx, c)
 	}
 	server, err := startServer(ctx, c.Directory, flags...)
@@ -53,10 +54,7 @@ func StartNetwork(ctx context.Context, options ...NetworkOption) (*Network, erro
 		server.process.Stop()
 		return nil, err
 	}
-	network.release = func() error {
-		server.process.Stop()
-		return nil
-	}
+	network.release = server.process.Stop
 	return network, nil
 }
 
@@ -69,6 +67,9 @@ func serverFlags(c *config.Network) ([]string, error) {
 	if c.Request.Program != nil {
 		flags = append(flags, "--allow-programs")
 	}
+	if isCustomStrategy(c.Request.Strategy) {
+		flags = append(flags, "--allow-strategies")
+	}
 	if c.TLS != nil && *c.TLS != "" {
 		directory, err := filepath.Abs(*c.TLS)
 		if err != nil {
@@ -77,6 +78,13 @@ func serverFlags(c *config.Network) ([]string, error) {
 		flags = append(flags, "--tls="+directory)
 	}
 	return flags, nil
+}
+
+func hasServerFlagsInEnvironment() bool {
+	return slices.ContainsFunc(os.Environ(), func(variable string) bool {
+		name, value, _ := strings.Cut(variable, "=")
+		return strings.HasPrefix(name, "PEERSTER_NETWORK_SERVE_") && value != ""
+	})
 }
 
 // server is a running "peerster network serve" process.
@@ -112,9 +120,12 @@ type sharedServer struct {
 	hasFailed    bool
 }
 
+// startDirectory is read before any test can change the working directory.
+var startDirectory, _ = os.Getwd()
+
 func startSharedServer(ctx context.Context, fingerprint []string) (*sharedServer, error) {
 	// The server writes nothing to its working directory, because every network has a private directory.
-	server, err := startServer(ctx, os.TempDir())
+	server, err := startServer(ctx, startDirectory)
 	if err != nil {
 		return nil, err
 	}
@@ -165,16 +176,19 @@ func (p *serverPool) startNetwork(ctx context.Context, c *config.Network) (*Netw
 		p.release(server, ReasonOf(err) == "")
 		return nil, err
 	}
-	network.release = sync.OnceValue(func() error {
-		err := server.deleteNetwork(name)
-		p.release(server, err != nil)
-		return err
-	})
+	// If the deletion fails, the network is freed when the server stops.
+	network.release = sync.OnceFunc(func() { p.release(server, server.deleteNetwork(name) != nil) })
 	return network, nil
 }
 
 // acquire returns a working server and an unused network name. The caller must release the server.
 func (p *serverPool) acquire(ctx context.Context) (*sharedServer, string, error) {
+	var unused *sharedServer
+	defer func() { // Runs after the mutex is unlocked.
+		if unused != nil {
+			unused.stop()
+		}
+	}()
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	fingerprint, err := program.Fingerprint(ctx, Version)
@@ -185,7 +199,9 @@ func (p *serverPool) acquire(ctx context.Context) (*sharedServer, string, error)
 		server.hasFailed = !server.isResponsive()
 		if server.hasFailed || !slices.Equal(server.fingerprint, fingerprint) {
 			p.current = nil
-			p.stopIfUnused(server)
+			if server.networkCount == 0 {
+				unused = server
+			}
 		}
 	}
 	if p.current == nil {
@@ -200,23 +216,23 @@ func (p *serverPool) acquire(ctx context.Context) (*sharedServer, string, error)
 
 func (p *serverPool) release(server *sharedServer, hasFailed bool) {
 	p.mutex.Lock()
-	defer p.mutex.Unlock()
 	server.networkCount--
 	server.hasFailed = server.hasFailed || hasFailed
 	if hasFailed && server == p.current {
 		p.current = nil
 	}
-	p.stopIfUnused(server)
+	isUnused := server != p.current && server.networkCount == 0
+	p.mutex.Unlock()
+	if isUnused {
+		server.stop()
+	}
 }
 
-// stopIfUnused stops a server that is retired and has no networks. The caller must hold the mutex.
-func (p *serverPool) stopIfUnused(server *sharedServer) {
-	if server == p.current || server.networkCount > 0 {
-		return
+// stop stops a retired server that has no networks. It can take seconds, so the caller must not hold the pool's mutex.
+func (s *sharedServer) stop() {
+	_ = s.closeControl()
+	if s.hasFailed {
+		s.process.Kill()
 	}
-	_ = server.closeControl()
-	if server.hasFailed {
-		server.process.Kill()
-	}
-	server.process.Stop()
+	s.process.Stop()
 }

@@ -33,8 +33,8 @@ func Topology(name string, nodes int) peerster.NetworkOption {
 // subtests have ended. Call Close to delete it sooner. StartNetwork calls t.Fatal if the network does not start within
 // two minutes.
 //
-// The networks of a test process share one server, unless they have an external program, TLS, attached nodes, a name, a
-// directory or server flags. The server is replaced if it fails or if a test changes its environment variables.
+// The networks of a test process share one server, unless they have an external program, TLS, a custom strategy, a name,
+// a directory or server flags. The server is replaced if it fails or if a test changes its environment variables.
 //
 // The server's notes go to t.Log. If the test fails, StartNetwork logs each node's last output, the missing rumors and a
 // command that reproduces the run.
@@ -57,13 +57,13 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	if err != nil {
 		t.Fatal(err)
 	}
-	run.addNetwork(network)
+	run.addNetwork(network, configured.Request)
 	t.Cleanup(func() {
 		if t.Failed() {
 			report(t, network, configured.ServerOutput)
 		}
 		if err := network.Close(); err != nil {
-			t.Logf("cannot delete %v, so later tests use a new server: %v", network, err)
+			t.Logf("cannot close %v: %v", network, err)
 		}
 	})
 	return network

@@ -36,17 +36,21 @@ var (
 	warnOfFixedSeed = sync.OnceFunc(func() {
 		slog.Warn("peerster: every repetition uses the same seed; to try new seeds, remove -peerster.seed, PEERSTER_TEST_SEED, WithSeed or the network file's seed")
 	})
+	warnOfIgnoredRuns = sync.OnceFunc(func() {
+		slog.Warn("peerster: PEERSTER_TEST_RUNS does not repeat Go tests; use -count")
+	})
 )
 
 // run is one repetition of one test.
 type run struct {
 	repetition uint64 // starts at 0
 
-	mutex        sync.Mutex // guards the fields below
-	engine       string     // from the flag or the environment
-	seed         uint64     // for networks that have no seed of their own
-	networkSeeds []string   // distinct seeds of the networks
-	hasFileSeed  bool       // true if a network took its seed from its file
+	mutex          sync.Mutex // guards the fields below
+	engine         string     // from the flag or the environment
+	seed           uint64     // for networks that have no seed of their own
+	networkSeeds   []string   // distinct seeds of the networks
+	hasSeed        bool       // true once seed is chosen
+	mayUseFileSeed bool       // true if a network file can override seed
 }
 
 // runs tracks tests by name. The repetitions of a test never overlap, even if the test is parallel.
@@ -77,9 +81,6 @@ func currentRun(t testing.TB) *run {
 	return r
 }
 
-// seedKey matches the seed of a network file, in YAML's block or flow style, outside comments.
-var seedKey = regexp.MustCompile(`(?m)^([^#\n]*[{,])?[ \t]*["']?seed["']?[ \t]*:`)
-
 // complete fills in the engine and the seed unless the test has set them.
 func (r *run) complete(request *pb.CreateNetworkRequest) error {
 	r.mutex.Lock()
@@ -96,17 +97,15 @@ func (r *run) complete(request *pb.CreateNetworkRequest) error {
 	if err != nil {
 		return err
 	}
-	r.seed = seed
-	switch {
-	case request.Seed != nil:
-		isFixed = true
-	case !isFixed && seedKey.MatchString(request.GetNetworkFile()):
-		isFixed, r.hasFileSeed = true, true
-	default:
+	r.seed, r.hasSeed, request.DefaultSeed = seed, true, &seed
+	if isFixed && request.Seed == nil {
 		request.Seed = &seed
 	}
-	if isFixed && r.repetition > 0 {
-		warnOfFixedSeed()
+	if request.Seed == nil && request.GetNetworkFile() != "" {
+		r.mayUseFileSeed = true
+	}
+	if count := os.Getenv("PEERSTER_TEST_RUNS"); count != "" && count != "1" {
+		warnOfIgnoredRuns()
 	}
 	return nil
 }
@@ -135,7 +134,10 @@ func parseSeed(source, text string) (uint64, error) {
 	return seed, nil
 }
 
-func (r *run) addNetwork(network *peerster.Network) {
+func (r *run) addNetwork(network *peerster.Network, request *pb.CreateNetworkRequest) {
+	if r.repetition > 0 && (request.Seed != nil || network.Seed() != request.GetDefaultSeed()) {
+		warnOfFixedSeed()
+	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if seed := fmt.Sprint(network.Seed()); !slices.Contains(r.networkSeeds, seed) {
@@ -147,7 +149,7 @@ func (r *run) addNetwork(network *peerster.Network) {
 func (r *run) logReplayCommand(t testing.TB) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if len(r.networkSeeds) == 0 {
+	if !r.hasSeed {
 		return
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
@@ -155,7 +157,7 @@ func (r *run) logReplayCommand(t testing.TB) {
 	if r.engine != "" {
 		words = append(words, "-peerster.engine="+r.engine)
 	}
-	if r.hasFileSeed { // The flag would override the file.
+	if r.mayUseFileSeed { // The flag would override the file.
 		words = slices.Insert(words, 0, fmt.Sprint("PEERSTER_DEFAULT_SEED=", r.seed))
 	} else {
 		words = append(words, fmt.Sprint("-peerster.seed=", r.seed))
@@ -163,7 +165,8 @@ func (r *run) logReplayCommand(t testing.TB) {
 	for i, word := range words {
 		words[i] = quoteForShell(word)
 	}
-	t.Logf("seed %s; reproduce with: %s", strings.Join(r.networkSeeds, ", "), strings.Join(words, " "))
+	seeds := cmp.Or(strings.Join(r.networkSeeds, ", "), fmt.Sprint(r.seed, " by default"))
+	t.Logf("seed %s; reproduce with: %s", seeds, strings.Join(words, " "))
 }
 
 // inheritedFlags returns the build tags, -short, and the flags that the test package defines itself.

@@ -97,3 +97,25 @@ func TestLoggedCommandReplaysFailedRepetition(t *testing.T) {
 		t.Fatalf("%s did not replay the failure:\n%s", commands[0][1], output)
 	}
 }
+
+func TestFailedCreationLogsSeed(t *testing.T) {
+	setFlag(t, "peerster.seed", "41")
+	failed := &fatalTest{failedTest: failedTest{TB: t}}
+	func() {
+		defer func() { _ = recover() }()
+		peerstertest.StartNetwork(failed, peerster.WithTopology("misspelled", 3))
+	}()
+	if logged := failed.end(); !strings.Contains(logged, "-peerster.seed=41") {
+		t.Errorf("got %q", logged)
+	}
+}
+
+func TestCustomStrategyIsLoadedFromAbsolutePath(t *testing.T) {
+	skipIfShort(t)
+	path, err := filepath.Abs("missing.ts")
+	check(t, err)
+	message := startFailure(t, peerster.WithStrategy("missing.ts"), peerster.WithDirectory(t.TempDir()))
+	if !strings.Contains(message, path) || strings.Contains(message, "--allow-strategies") {
+		t.Errorf("got %q", message)
+	}
+}

@@ -71,6 +71,40 @@ def test_runs_renew_module_fixtures_and_skip_unrelated_tests(
     assert failures(result) == ["100", "101"]
 
 
+def test_replay_keeps_the_seeds_of_a_shared_and_an_own_network(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture(scope="module")
+        def ring(peerster_network):
+            return peerster_network()
+
+        def test_seed(ring, peerster_network):
+            own = peerster_network()
+            assert own.seed != 102, [ring.seed, own.seed]
+    """)
+    result = pytester.runpytest_inprocess("--count=3")
+    assert failures(result) == failures(replay(pytester, result)) == ["[100, 102]"]
+    assert "warning: repeated runs used seed 100" in result.stdout.str()
+
+
+def test_warning_covers_only_tests_that_reuse_a_seed(pytester: pytest.Pytester) -> None:
+    pytester.makefile(".yaml", seeded="{topology: line, nodes: 2, seed: 5}")
+    pytester.makepyfile("""
+        def test_derived(peerster_network, peerster_seed):
+            peerster_network()
+            peerster_network(seed=peerster_seed + 1)
+
+        def test_explicit(peerster_network):
+            peerster_network(seed=9)
+
+        def test_file(peerster_network):
+            peerster_network(file="seeded.yaml")
+    """)
+    result = pytester.runpytest_inprocess("--peerster-runs=2", "-n1")
+    result.stdout.fnmatch_lines(["*warning: repeated runs used seed 9 in *::test_explicit (2 tests reused a seed)*"])
+
+
 def test_seeds_follow_their_precedence(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     pytester.makefile(
         ".yaml", seeded="{topology: line, nodes: 2, seed: 5}", plain="topology: line\nnodes: 2 # , seed: 6"
@@ -85,7 +119,7 @@ def test_seeds_follow_their_precedence(pytester: pytest.Pytester, monkeypatch: p
     monkeypatch.setenv("PEERSTER_TEST_SEED", "0")
     fixed = pytester.runpytest_inprocess("--count=2")
     assert failures(fixed) == ["[9, 0, 0]"] * 2
-    assert fixed.stdout.str().count("warning: every run used seed 0") == 1
+    assert fixed.stdout.str().count("warning: repeated runs used seed 0") == 1
 
 
 @pytest.mark.parametrize(

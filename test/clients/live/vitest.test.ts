@@ -61,3 +61,18 @@ test('several runs with a fixed seed cause one warning', async () => {
   const output = await createProject().run('PEERSTER_TEST_RUNS=3 PEERSTER_TEST_SEED=0 npx vitest run runs -t fails');
   expect(output.match(/repeated runs use the same seed/g)).toHaveLength(1);
 });
+
+test('a shared network causes a warning and keeps its seed in the replay', async () => {
+  const { run } = createProject();
+  const output = await run('PEERSTER_TEST_RUNS=3 npx vitest run shared');
+  expect(output).toContain('does not vary the seed of a network that tests share');
+  const replay = await run(`${/to replay this run: (.*)/.exec(output)?.[1]}`);
+  expect(replay).toContain('1 failed | 2 skipped (3)');
+  for (const text of [output, replay]) expect(text).toContain('seeds 10 and 11');
+});
+
+test('the server stops when the main process of Vitest is killed', async () => {
+  const { cwd, run } = createProject();
+  await run('npx vitest run orphan');
+  await expect.poll(() => readFileSync(join(cwd, 'server'), 'utf8'), { timeout: 15_000 }).toBe('stopped');
+});

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypedDict, get_args
+from typing import TypedDict
 
 from peerster import _requests as to
 from peerster._program import find_program
@@ -156,7 +157,7 @@ def build_create_request(
         seed=seed,
         max_output_lines=max_output_lines,
         program=_program_message(external),
-        strategy=os.fspath(strategy or ""),
+        strategy=os.path.abspath(strategy) if strategy and _is_custom_strategy(strategy) else str(strategy or ""),
         cluster=cluster or "",
         join=[join] if isinstance(join, str) else join,
         membership=membership,
@@ -193,7 +194,7 @@ def server_flags(
     flags = []
     if request.HasField("program"):
         flags.append("--allow-programs")
-    if request.strategy not in ("", *get_args(StrategyName)):
+    if _is_custom_strategy(request.strategy):
         flags.append("--allow-strategies")
     if tls is not None:
         flags += ["--tls", os.path.abspath(tls)]
@@ -205,6 +206,10 @@ def server_flags(
 def server_command(program_path: str | None) -> list[str]:
     """Returns the command that starts a network server on a free port."""
     return [*find_program(program_path), "network", "serve", "--port", "0", "--ready"]
+
+
+def _is_custom_strategy(strategy: str | os.PathLike[str]) -> bool:
+    return not isinstance(strategy, str) or re.search(r"[./\\]", strategy) is not None
 
 
 def _interface_value(interface: str | None) -> pb.ProgramInterface.ValueType:

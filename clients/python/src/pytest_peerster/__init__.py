@@ -18,7 +18,14 @@ import pytest
 
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
 from pytest_peerster._owners import Owners
-from pytest_peerster._runs import RUN_FIXTURE, parametrize_runs, replay_command, run_seed
+from pytest_peerster._runs import (
+    RUN_FIXTURE,
+    find_reused_seeds,
+    parametrize_runs,
+    record_seeds,
+    replay_command,
+    run_seed,
+)
 
 if TYPE_CHECKING:
     from peerster.testing import StartAioNetwork, StartAioNode, StartNetwork, StartNode
@@ -58,14 +65,16 @@ def pytest_report_header(config: pytest.Config) -> str:
     return f"peerster: engine {options.engine or 'emulated'}, seed {options.seed}"
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Warns if repetitions did not explore different seeds."""
-    options = config.stash[OPTIONS]
-    is_repeated = options.runs > 1 or (config.pluginmanager.hasplugin("repeat") and config.getoption("count") > 1)
-    if options.is_seed_fixed and is_repeated:
+    reused = find_reused_seeds(report for reports in terminalreporter.stats.values() for report in reports)
+    if reused:
+        test, seed = min(reused.items())
+        others = f" ({len(reused)} tests reused a seed)" if len(reused) > 1 else ""
         terminalreporter.write_line(
-            f"peerster: warning: every run used seed {options.seed}; "
-            "remove --peerster-seed and PEERSTER_TEST_SEED to try different seeds",
+            f"peerster: warning: repeated runs used seed {seed} in {test}{others}; to try new seeds, remove "
+            "--peerster-seed, PEERSTER_TEST_SEED, seed= or the network file's seed, and repeat tests that share "
+            "a network with --peerster-runs instead of --count",
             yellow=True,
         )
 
@@ -119,7 +128,8 @@ def _peerster_factory(pytestconfig: pytest.Config, tmp_path_factory: pytest.Temp
     from pytest_peerster._factory import Factory
 
     stash = pytestconfig.stash
-    return stash.setdefault(_FACTORY, Factory(stash[OPTIONS], stash[_OWNERS], tmp_path_factory))
+    factory = Factory(stash[OPTIONS], stash[_OWNERS], tmp_path_factory, pytestconfig.invocation_params.dir)
+    return stash.setdefault(_FACTORY, factory)
 
 
 @pytest.fixture
@@ -193,6 +203,8 @@ def pytest_runtest_makereport(
     if call.excinfo is not None and is_relevant and not item.config.getoption("fulltrace"):
         _trim_traceback(call.excinfo.value)
     report = yield
+    if call.when == "call":
+        record_seeds(item, report, [seed for owner in owners for seed in owner.network_seeds])
     if report.failed and is_relevant:
         report.sections.extend(section for owner in owners for section in owner.describe())
         seeds = {seed for owner in owners for seed in owner.seeds}

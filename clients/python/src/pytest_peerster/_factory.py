@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import asyncio
 import os
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from peerster import Network, Node, aio
+from peerster import Network, Node, PeersterError, aio
 from peerster._creation import Topology, build_create_request, server_command, server_flags
 from peerster._credentials import Directory
 from peerster.sync._start import start_program
@@ -27,15 +26,14 @@ from pytest_peerster._servers import SharedServers
 _DEFAULT_TIMEOUT_SECONDS = 60.0
 """Default timeout of foreground waits, so that a test that waits for a missing message fails instead of hanging."""
 
-_SEED_KEY = re.compile(r"""^(?:[^#\n]*[{,])?\s*["']?seed["']?\s*:""", re.MULTILINE)
-"""Matches the ``seed`` key of a network file in block or flow style."""
-
 
 class Factory:
     """Starts nodes and networks with the plugin's defaults, and assigns them to their owners."""
 
-    def __init__(self, options: Options, owners: Owners, directories: pytest.TempPathFactory) -> None:
-        self.servers = SharedServers()
+    def __init__(
+        self, options: Options, owners: Owners, directories: pytest.TempPathFactory, start_directory: Path
+    ) -> None:
+        self.servers = SharedServers(start_directory)
         self._options = options
         self._owners = owners
         self._directories = directories
@@ -92,17 +90,23 @@ class Factory:
         request = build_create_request(topology, **options)
         request.name, request.private_directory = self.servers.next_name(), directory is None
         has_own_seed = request.HasField("seed")
-        if not has_own_seed and (self._options.is_seed_fixed or not _SEED_KEY.search(request.network_file)):
-            request.seed = run_seed(self._owners.item)
+        request.default_seed = run_seed(self._owners.item, is_shared=owner.is_shared)
+        if not has_own_seed and self._options.is_seed_fixed:
+            request.seed = self._options.seed
 
         command, flags = server_command(program_path or self._options.program), server_flags(request, tls, attach)
-        if flags or directory is not None or _has_server_flags_in_environment():
-            process = start_program([*command, *flags], directory)
-            network = Network._for_process(process, process.stop)._create(request)
-        else:
-            network = self.servers.create_network(command, request)
+        try:
+            if flags or directory is not None or _has_server_flags_in_environment():
+                process = start_program([*command, *flags], directory)
+                network = Network._for_process(process, process.stop)._create(request)
+            else:
+                network = self.servers.create_network(command, request)
+        except PeersterError:
+            owner.seeds.add(request.default_seed)
+            raise
         network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
         owner.add(network)
+        owner.network_seeds.append(network.seed)
         if not has_own_seed:
             owner.seeds.add(network.seed)
         return network

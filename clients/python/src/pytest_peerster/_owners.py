@@ -21,11 +21,15 @@ class Owner:
     """The resources of one test, fixture or Hypothesis example.
 
     Attributes:
+        is_shared: Whether the owner is a fixture that outlives a test.
+        network_seeds: The seed of each network, in the order of creation.
         seeds: The seeds in use that ``--peerster-seed`` would override.
         saved_sections: Diagnostics of resources that stopped before pytest created the report.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_shared: bool = False) -> None:
+        self.is_shared = is_shared
+        self.network_seeds: list[int] = []
         self.resources: list[Node | Network] = []
         self.seeds: set[int] = set()
         self.saved_sections: list[tuple[str, str]] = []
@@ -71,8 +75,8 @@ class Owners:
 
     @contextmanager
     def fixture_setup(self, request: pytest.FixtureRequest) -> Iterator[None]:
-        owner = self._fixtures[request] = Owner()
-        if request.scope == "function":
+        owner = self._fixtures[request] = Owner(is_shared=request.scope != "function")
+        if not owner.is_shared:
             owner.seeds = self._test.seeds  # The report of a failed teardown needs the seeds of ended fixtures.
         # Finalizers run in reverse order, so the fixture's own teardown can still use the resources.
         request.addfinalizer(lambda: self._fixtures.pop(request).end())
@@ -101,7 +105,7 @@ class Owners:
         if hypothesis is None or not hypothesis.currently_in_test_context():
             return None
         example, test = Owner(), self._test
-        example.seeds = test.seeds
+        example.seeds, example.network_seeds = test.seeds, test.network_seeds
         is_reported = hypothesis.current_build_context().is_final  # False during generation and shrinking.
 
         def end_example() -> None:

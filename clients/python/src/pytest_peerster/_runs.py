@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Mapping, Set
+from collections.abc import Iterable, Mapping, Set
 from typing import Any
 
 import pytest
@@ -14,6 +14,7 @@ from pytest_peerster._options import MAX_SEED, OPTIONS
 
 RUN_FIXTURE = "_peerster_run"
 _REPEAT_FIXTURE = "__pytest_repeat_step_number"
+_SEEDS_ATTRIBUTE = "peerster_seeds"
 
 
 def parametrize_runs(metafunc: pytest.Metafunc) -> None:
@@ -22,40 +23,68 @@ def parametrize_runs(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize(RUN_FIXTURE, range(runs), indirect=True, ids=lambda run: f"run{run + 1}", scope="session")
 
 
-def run_seed(item: pytest.Item) -> int:
-    """Returns the seed of one repetition of a test. It does not depend on other tests or on the pytest-xdist worker."""
+def run_seed(item: pytest.Item, *, is_shared: bool = False) -> int:
+    """Returns the seed of one repetition of a test. It does not depend on other tests or on the pytest-xdist worker.
+
+    pytest-repeat does not set up a shared fixture again, so the seed of such a fixture ignores those repetitions.
+    """
     options, parameters = item.config.stash[OPTIONS], _parameters(item)
     if options.is_seed_fixed:
         return options.seed
-    repetition: int = parameters.get(_REPEAT_FIXTURE, 0) * options.runs + parameters.get(RUN_FIXTURE, 0)
+    step = 0 if is_shared else parameters.get(_REPEAT_FIXTURE, 0)
+    repetition: int = step * options.runs + parameters.get(RUN_FIXTURE, 0)
     return (options.seed + repetition) % (MAX_SEED + 1)
 
 
 def replay_command(item: pytest.Item, seeds: Set[int]) -> str:
     """Returns the shell command that runs a test once more. ``seeds`` are the seeds that the test did not specify."""
     options = item.config.stash[OPTIONS]
-    command = ["pytest", _test_id(item)]
+    if len(seeds) > 1:  # --peerster-seed would make the seeds equal, so select the run from the original repetitions.
+        command = ["PEERSTER_TEST_SEED=", f"PEERSTER_DEFAULT_SEED={options.seed}", "pytest", _test_id(item, item.name)]
+        seed_flags, runs, count = [], options.runs, item.config.getoption("count", 1)
+    else:
+        name = _base_name(item, has_repeat_step=_is_repeated_by_flag(item))
+        command = ["pytest", _test_id(item, name)]
+        seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seed(item)))], 1, 1
     if options.program:
         command += ["--peerster-program", options.program]
     if options.engine:
         command += ["--peerster-engine", options.engine]
-    if len(seeds) > 1:  # --peerster-seed would override the seeds of network files.
-        command.insert(0, f"PEERSTER_DEFAULT_SEED={run_seed(item)}")
-    else:
-        command += ["--peerster-seed", str(next(iter(seeds), run_seed(item)))]
-    command += ["--peerster-runs", "1"]
+    command += [*seed_flags, "--peerster-runs", str(runs)]
     if _is_repeated_by_flag(item):
-        command += ["--count", "1"]
+        command += ["--count", str(count)]
     return shlex.join(command)
 
 
-def _test_id(item: pytest.Item) -> str:
-    """Returns the ID that the test has without repetitions, relative to the directory in which pytest was started."""
+def record_seeds(item: pytest.Item, report: pytest.TestReport, seeds: list[int]) -> None:
+    """Stores the seeds of a run's networks in its report, which pytest-xdist sends to the main process."""
+    name = _base_name(item, has_repeat_step=_REPEAT_FIXTURE in _parameters(item))
+    if seeds and name != item.name:
+        setattr(report, _SEEDS_ATTRIBUTE, (_test_id(item, name), seeds))
+
+
+def find_reused_seeds(reports: Iterable[Any]) -> dict[str, int]:
+    """Returns the tests in which the same network had the same seed in several runs, each with that seed."""
+    first_runs: dict[tuple[str, int, int], str] = {}
+    reused = {}
+    for report in reports:
+        test, seeds = getattr(report, _SEEDS_ATTRIBUTE, ("", ()))
+        for position, seed in enumerate(seeds):
+            if first_runs.setdefault((test, position, seed), report.nodeid) != report.nodeid:
+                reused[test] = seed
+    return reused
+
+
+def _base_name(item: pytest.Item, *, has_repeat_step: bool) -> str:
+    """Returns the name that the test has without repetitions."""
     name = item.name
     if RUN_FIXTURE in _parameters(item):
         name = _remove_last_parameter(name, r"run\d+")
-    if _is_repeated_by_flag(item):
-        name = _remove_last_parameter(name, r"\d+-\d+")
+    return _remove_last_parameter(name, r"\d+-\d+") if has_repeat_step else name
+
+
+def _test_id(item: pytest.Item, name: str) -> str:
+    """Returns the test's ID with the given name, relative to the directory in which pytest was started."""
     classes = [node.name for node in item.listchain() if isinstance(node, pytest.Class)]
     return "::".join([os.path.relpath(item.path, item.config.invocation_params.dir), *classes, name])
 

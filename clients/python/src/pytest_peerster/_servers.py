@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import itertools
 import os
-import tempfile
 import threading
+from pathlib import Path
 from typing import Any
 
 from peerster import Network, PeersterError
@@ -32,10 +32,10 @@ def _server_environment() -> dict[str, str]:
 
 
 class _Server:
-    def __init__(self, command: list[str]) -> None:
+    def __init__(self, command: list[str], directory: Path) -> None:
         self._environment = _server_environment()
         # Every network has a private directory, so the server writes nothing to its working directory.
-        self.process = start_program(command, tempfile.gettempdir())
+        self.process = start_program(command, directory)
         self.networks: set[str] = set()
         self.is_retired = False
         self._is_responsive = True
@@ -51,7 +51,6 @@ class _Server:
 
     def delete(self, name: str) -> None:
         if name in self.networks:
-            self.networks.remove(name)
             self._call(self._rpc.DeleteNetwork, pb.DeleteNetworkRequest(network=name))
 
     def stop(self) -> None:
@@ -78,7 +77,8 @@ class _Server:
 class SharedServers:
     """Creates networks on the shared server, and starts or replaces that server when necessary. Thread-safe."""
 
-    def __init__(self) -> None:
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
         self._servers: list[_Server] = []
         self._numbers = itertools.count(1)
         self._lock = threading.Lock()
@@ -94,13 +94,14 @@ class SharedServers:
             server.networks.add(request.name)
         network = Network._for_process(server.process, lambda: self._delete(server, request.name))
         try:
+            self._stop_unused()
             return network._create(request)
         except BaseException as error:
             # Unless the server has rejected the request, the creation can still complete after the deletion.
             if not (isinstance(error, PeersterError) and error.reason):
                 with self._lock:
                     server.is_retired = True
-                    self._stop_unused()
+                self._stop_unused()
             raise
 
     def clear_output(self) -> None:
@@ -109,23 +110,28 @@ class SharedServers:
 
     def close(self) -> None:
         with self._lock:
-            while self._servers:
-                self._servers.pop().stop()
+            servers, self._servers = self._servers, []
+        for server in servers:
+            server.stop()
 
     def _choose_server(self, command: list[str]) -> _Server:
         if self._servers:
             self._servers[-1].check(command)
-            self._stop_unused()
         if not self._servers or self._servers[-1].is_retired:
-            self._servers.append(_Server(command))
+            self._servers.append(_Server(command, self._directory))
         return self._servers[-1]
 
     def _delete(self, server: _Server, name: str) -> None:
-        with self._lock:
+        try:
             server.delete(name)
-            self._stop_unused()
+        finally:
+            with self._lock:
+                server.networks.discard(name)
+        self._stop_unused()
 
     def _stop_unused(self) -> None:
-        for server in [each for each in self._servers if each.is_retired and not each.networks]:
-            self._servers.remove(server)
+        with self._lock:
+            unused = [each for each in self._servers if each.is_retired and not each.networks]
+            self._servers = [each for each in self._servers if each not in unused]
+        for server in unused:  # Stopping a hung server takes seconds, which must not block other threads.
             server.stop()

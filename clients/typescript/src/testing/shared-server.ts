@@ -4,7 +4,6 @@
 // server is retired if it has exited, does not respond, has failed to delete a network, or was started with a different
 // environment. A retired server gets no new networks and stops when its last network is closed.
 
-import { tmpdir } from 'node:os';
 import type { ServerConnection } from '../connect.js';
 import { PeersterError, requireRealNextTick } from '../errors.js';
 import { connectLazily } from '../lazy-connection.js';
@@ -15,7 +14,7 @@ import {
   type Started,
   type StartedServer,
   type StartNetworkOptions,
-  startNetwork,
+  startDedicatedNetwork,
   startServer,
   toServerFlags,
   toStartRequest,
@@ -25,24 +24,27 @@ import {
 const CONTROL_TIMEOUT_MS = 5_000;
 /** Matches the environment variables that affect a server. */
 const SERVER_VARIABLE = /^(PEERSTER_(?!TEST_)|NODE_|TMPDIR$)/;
+/** The working directory before any test can change it. */
+const START_DIRECTORY = process.cwd();
 
 /** The latest request for a server. Requests wait for each other, so that concurrent tests start only one server. */
 let latest: Promise<SharedServer | undefined> = Promise.resolve(undefined);
 let networkCount = 0;
 
 /** Starts a network on the shared server, or on a dedicated server if the options affect the server's process. */
-export async function startSharedNetwork(options: StartNetworkOptions): Promise<Started<Network>> {
+export async function startSharedNetwork(options: StartNetworkOptions, defaultSeed: number): Promise<Started<Network>> {
   requireRealNextTick();
-  if (toServerFlags(options).length > 0 || options.name || options.directory) return startNetwork(options);
+  const request = { ...toStartRequest(options), defaultSeed: BigInt(defaultSeed) };
+  if (toServerFlags(options).length > 0 || options.name || options.directory || hasServerFlagsInEnvironment())
+    return startDedicatedNetwork(options, request);
   const name = `test-${++networkCount}`;
-  const request = { ...toStartRequest(options), name, privateDirectory: true };
   const environment = describeEnvironment();
   const reserved = latest.then((previous) => reserveServer(previous, environment, name));
   latest = reserved.catch(() => undefined);
   const server = await reserved;
   const { program, address, credentials } = server.started;
   const connection = connectAndOwn(address, credentials, () => server.release(name));
-  return Object.assign(await Network.create(connection, request), { program });
+  return Object.assign(await Network.create(connection, { ...request, name, privateDirectory: true }), { program });
 }
 
 /** Returns a working server that keeps running until `network` is released. */
@@ -55,10 +57,14 @@ async function reserveServer(
   if (server === undefined || !(await server.isReusable(environment))) {
     await server?.retire();
     // The server writes nothing to its working directory, because every network has a private directory.
-    server = new SharedServer(await startServer([], tmpdir()), environment);
+    server = new SharedServer(await startServer([], START_DIRECTORY), environment);
   }
   server.networks.add(network);
   return server;
+}
+
+function hasServerFlagsInEnvironment(): boolean {
+  return Object.entries(process.env).some(([name, value]) => name.startsWith('PEERSTER_NETWORK_SERVE_') && value);
 }
 
 function describeEnvironment(): string {
@@ -72,12 +78,15 @@ class SharedServer {
   private readonly control: ServerConnection;
   private isRetired = false;
   private isBroken = false;
+  private readonly onDisconnect = () => void this.started.program.stop();
 
   constructor(
     readonly started: StartedServer,
     private readonly environment: string,
   ) {
     this.control = connectLazily(started.address, started.credentials);
+    // A worker can outlive Vitest's main process. The listener references only the IPC channel, which closes then.
+    process.once('disconnect', this.onDisconnect);
   }
 
   async isReusable(environment: string): Promise<boolean> {
@@ -104,6 +113,7 @@ class SharedServer {
   async retire(): Promise<void> {
     this.isRetired = true;
     if (this.networks.size > 0) return;
+    process.off('disconnect', this.onDisconnect);
     await this.control.close();
     await (this.isBroken ? this.started.program.kill() : this.started.program.stop());
   }

@@ -176,7 +176,14 @@ async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): P
  * ```
  */
 export async function startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
-  const request = toStartRequest(options);
+  return startDedicatedNetwork(options, toStartRequest(options));
+}
+
+/** Starts the server that `options` describe, and creates the requested network on it. */
+export async function startDedicatedNetwork(
+  options: StartNetworkOptions,
+  request: ReturnType<typeof toCreateRequest>,
+): Promise<Started<Network>> {
   const { program, address, credentials } = await startServer(toServerFlags(options), options.directory);
   return Object.assign(
     await Network.create(

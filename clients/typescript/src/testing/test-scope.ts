@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { invalidStateError } from '../errors.js';
 import type { Network } from '../network.js';
 import type { Node } from '../node.js';
@@ -11,11 +10,10 @@ const MAX_FALLBACK_LINES = 10;
 
 /** Owns the nodes and networks of one run of a test, and chooses their seed and engine. */
 export class TestScope {
-  /** Environment variables that reproduce the scope's networks. Undefined until a network is started. */
-  replayVariables: Readonly<Record<string, string | number>> | undefined;
+  /** The seeds in use that PEERSTER_TEST_SEED would override. */
+  readonly seeds = new Set<number>();
   /** The open clients, each with the number of lines that its process had printed before the test used it. */
   private readonly clients = new Map<Started<Node | Network>, number>();
-  private usesFileSeed = false;
   private isClosed = false;
 
   /** @param repetition - Number of earlier runs of the same test. */
@@ -25,20 +23,19 @@ export class TestScope {
   async startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
     const { engine, fixedSeed, baseSeed } = readTestSettings();
     const runSeed = fixedSeed ?? (baseSeed + this.repetition) % 2 ** 53;
-    const givenSeed = options.seed ?? fixedSeed;
-    const hasFileSeed = givenSeed === undefined && options.file !== undefined && (await definesSeed(options.file));
-    if (this.repetition > 0 && (givenSeed !== undefined || hasFileSeed))
-      warnOnce('repeated runs use the same seed, because the test, its network file or PEERSTER_TEST_SEED sets it');
-    this.usesFileSeed ||= hasFileSeed;
-    this.replayVariables = {
-      ...(engine !== undefined && { PEERSTER_TEST_ENGINE: engine }),
-      // PEERSTER_TEST_SEED would override the seed in the file.
-      ...(this.usesFileSeed
-        ? { PEERSTER_TEST_SEED: '', PEERSTER_DEFAULT_SEED: runSeed }
-        : { PEERSTER_TEST_SEED: runSeed }),
-    };
-    const seed = hasFileSeed ? undefined : (givenSeed ?? runSeed);
-    return this.track(() => startSharedNetwork({ ...options, engine: options.engine ?? engine, seed }));
+    const seed = options.seed ?? fixedSeed;
+    const defaultEngine = options.external === undefined ? engine : undefined; // A program determines its engine.
+    const completed = { ...options, engine: options.engine ?? defaultEngine, seed };
+    let usedSeed = runSeed;
+    try {
+      const network = await this.track(() => startSharedNetwork(completed, runSeed));
+      usedSeed = network.seed;
+      if (this.repetition > 0 && (seed !== undefined || usedSeed !== runSeed))
+        warnOnce('repeated runs use the same seed, because the test, its network file or PEERSTER_TEST_SEED sets it');
+      return network;
+    } finally {
+      if (options.seed === undefined) this.seeds.add(usedSeed);
+    }
   }
 
   /** Starts a client and keeps it until the client or the scope is closed. */
@@ -80,10 +77,4 @@ export class TestScope {
     this.isClosed = true;
     await Promise.all([...this.clients.keys()].map((client) => client.close()));
   }
-}
-
-/** Returns whether a network file sets a seed. The server reports any syntax errors. */
-async function definesSeed(file: string): Promise<boolean> {
-  const { parseDocument } = await import('yaml');
-  return parseDocument(readFileSync(file, 'utf8')).has('seed');
 }

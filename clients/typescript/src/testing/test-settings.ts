@@ -7,7 +7,8 @@ import { type EngineName, parseEngine } from '../network-options.js';
 const RANDOM_SEED = randomInt(2 ** 31);
 const warnings = new Set<string>();
 
-interface TestSettings {
+/** The validated values of the variables. */
+export interface TestSettings {
   readonly engine: EngineName | undefined;
   /** Seed of every repetition, which also overrides the seed in a network file. */
   readonly fixedSeed: number | undefined;

@@ -5,6 +5,7 @@
 
 import { relative } from 'node:path';
 import type { TestContext } from 'vitest';
+import type { TestSettings } from './test-settings.js';
 
 type Task = TestContext['task'];
 type Callable = (...args: unknown[]) => unknown;
@@ -61,13 +62,23 @@ export function repetitionOf(task: Task): number {
   return ((runOf(task) ?? 1) - 1) * ((task.repeats ?? 0) + 1) + (task.result?.repeatCount ?? 0);
 }
 
-/** Returns a shell command that runs only this test, with the given environment variables. */
-export function formatReplayCommand(task: Task, variables: Readonly<Record<string, string | number>> = {}): string {
-  const names = [task.name.replace(RUN_SUFFIX, '')];
+/** Returns a shell command that replays only this run. `seeds` are the seeds that the test did not specify. */
+export function formatReplayCommand(task: Task, settings: TestSettings, seeds: ReadonlySet<number>): string {
+  const { engine, fixedSeed = '', baseSeed, runs } = settings;
+  // PEERSTER_TEST_SEED would make different seeds equal. In that case, select the run from the original repetitions.
+  const hasOneSeed = seeds.size === 1;
+  const variables = hasOneSeed
+    ? { PEERSTER_TEST_SEED: [...seeds][0], PEERSTER_TEST_RUNS: 1 }
+    : { PEERSTER_TEST_SEED: fixedSeed, PEERSTER_DEFAULT_SEED: baseSeed, PEERSTER_TEST_RUNS: runs };
+  const names = [hasOneSeed ? task.name.replace(RUN_SUFFIX, '') : task.name];
   for (let { suite } = task; suite !== undefined; suite = suite.suite) names.unshift(suite.name);
   const pattern = `^${names.join(' ').replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`;
   const program = process.env['PEERSTER_PROGRAM'];
-  const environment = { ...(program && { PEERSTER_PROGRAM: program }), ...variables, PEERSTER_TEST_RUNS: 1 };
+  const environment = {
+    ...(program && { PEERSTER_PROGRAM: program }),
+    ...(engine && { PEERSTER_TEST_ENGINE: engine }),
+    ...variables,
+  };
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${quote(String(value))}`);
   return [...assignments, 'npx vitest run', ...selectFile(task.file).map(quote), '-t', quote(pattern)].join(' ');
 }

@@ -11,7 +11,8 @@ import { TestScope } from './test-scope.js';
 import { readTestSettings, warnOnce } from './test-settings.js';
 import { formatReplayCommand, multiplyRuns, repetitionOf, runOf } from './vitest-runs.js';
 
-const { runs } = readTestSettings();
+const settings = readTestSettings();
+const { runs } = settings;
 
 /** Owns the networks that outlive a test. */
 const suiteScope = new TestScope(0);
@@ -29,6 +30,8 @@ const suiteScope = new TestScope(0);
  * ```
  */
 export function startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
+  if (runs > 1)
+    warnOnce('PEERSTER_TEST_RUNS does not vary the seed of a network that tests share; use the startNetwork fixture');
   return suiteScope.startNetwork(options);
 }
 
@@ -81,8 +84,8 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
   const error = task.result?.errors?.slice(earlierErrorCount).at(-1);
   if (error !== undefined) {
     for (const text of [...(await suiteScope.describe()), ...(await scope.describe())]) appendToError(error, text);
-    const variables = scope.replayVariables ?? suiteScope.replayVariables;
-    appendToError(error, `to replay this run: ${formatReplayCommand(task, variables)}`);
+    const seeds = new Set([...suiteScope.seeds, ...scope.seeds]);
+    appendToError(error, `to replay this run: ${formatReplayCommand(task, settings, seeds)}`);
   }
   await scope.close();
 }

@@ -603,7 +603,8 @@ class Node:
         """Shares a file that is already on the node's machine.
 
         Args:
-            path: Path relative to the node's shared directory.
+            path: Path relative to the node's shared directory. Start a test network with ``directory``, and put
+                the file in ``_SharedFiles`` there.
 
         Raises:
             PeersterError: The file does not exist or cannot be read.

@@ -133,7 +133,7 @@ class Network:
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
             settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
             strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the ``Path`` of a custom
-                strategy on the server. Defaults to the network file's strategy, to mongering if there are external
+                strategy. Defaults to the network file's strategy, to mongering if there are external
                 nodes, and to tree otherwise.
             cluster: Name of the cluster that all nodes belong to (docs/concepts/clusters.md). Defaults to the network
                 file's cluster. Without a cluster, the nodes are compatible with the EPFL course.
