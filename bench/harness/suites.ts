@@ -22,7 +22,8 @@ const PREPARE: Readonly<Record<Language, Prepare>> = {
   go: async (suite, root, cwd) => {
     await run('go', ['mod', 'init', 'suites'], { cwd });
     await run('go', ['mod', 'edit', `-replace=github.com/peerster/peerster/clients/go=${root}/clients/go`], { cwd });
-    await run('go', ['test', '-mod=mod', '-c', '-o', 'suite.test', `${suite}_test.go`], { cwd });
+    const adapter = root === BASELINE_ROOT ? 'baseline_test.go' : 'current_test.go';
+    await run('go', ['test', '-mod=mod', '-c', '-o', 'suite.test', `${suite}_test.go`, adapter], { cwd });
     return ['./suite.test'];
   },
   typescript: async (suite, root, cwd) => {
