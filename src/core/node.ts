@@ -512,12 +512,12 @@ export class Node {
 
   /** Number of this node's stored messages that no reachable neighbor is known to have. */
   get backlogCount(): number {
-    return this.progress.backlogCount;
+    return this.broadcast.progressTracker?.backlogCount ?? 0;
   }
 
   /** Whether publishers must wait until a neighbor has received more of the backlog. */
   get hasFullBacklog(): boolean {
-    return this.broadcast.backlog.isFull;
+    return this.broadcast.hasFullBacklog;
   }
 
   /** Whether all new messages, even private ones, must wait for the disk. A full disk makes them fail instead. */

@@ -116,19 +116,11 @@ export function decodeResumeToken(
     throw invalidRequest(`invalid ${field}: must be a token returned by this API; omit it to start over`);
   const position = decodePosition(token);
   const checksum = read(token, POSITION_END, CHECKSUM_END);
-  if (decodeIncarnationHash(token) !== hashIncarnation(incarnation) || position > endOfHistory(log))
+  if (decodeIncarnationHash(token) !== hashIncarnation(incarnation) || position > log.end)
     return { position: log.oldest, logReset: true };
   const isDifferentLog =
     checksum !== NO_CHECKSUM && position > log.oldest && checksum !== checksumAt(log, position - 1);
   return isDifferentLog ? { position: log.oldest, logReset: true } : { position, logReset: false };
-}
-
-/**
- * Returns the position after the last entry that a client may have read. An emulated node serves calls at the instant of
- * its restart, when the end of its restored log is still hidden until the next disk sync.
- */
-export function endOfHistory(log: NumberedLog): number {
-  return log instanceof MessageLog ? Math.max(log.end, log.oldestOfRun) : log.end;
 }
 
 /** Creates a RESUME_TOKEN_EXPIRED error whose `oldestOffset` metadata is the offset of the oldest retained entry. */

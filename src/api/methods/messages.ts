@@ -7,7 +7,6 @@ import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { summarize } from '../../core/rumors/log-entry.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
@@ -21,7 +20,7 @@ import {
   awaitVersionVector,
   type WaitOptions,
 } from '../../node/control/change-notifier.js';
-import { resolveOrigin } from '../../node/control/version-vector.js';
+import { findFirstUnsavedIds, resolveOrigin } from '../../node/control/version-vector.js';
 import { readLog } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
@@ -33,7 +32,6 @@ import { toEntryFilter } from '../messages/log-messages.js';
 import { type PageSizeLimits, resolvePageSize } from '../messages/pages.js';
 import {
   decodeResumeToken,
-  endOfHistory,
   resolveResumeToken,
   type StartPosition,
   tokenExpiredError,
@@ -51,8 +49,9 @@ const MAX_SCANNED_ENTRIES = 65_536;
  */
 export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
-  // Wait for pending writes. A client that was just notified of a new message expects to find that message in the list.
-  await awaitMessagesSaved(control);
+  // A client that was just notified of a new message expects to find that message in the list. In virtual time, waiting
+  // for the disk would change the run, so the calls that wait for a message also wait until it is saved.
+  if (!control.clock.isVirtual) await awaitMessagesSaved(control);
   let page = readPage(context, request);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
@@ -157,11 +156,7 @@ function progressInterval(request: WatchRumorsRequest): number {
 
 /** Returns the version vector at `log.end`. It excludes unsaved entries, which a watch has yet to deliver. */
 function visibleVersionVector({ control, log }: ReadonlyServiceContext): VersionVectorEntry[] {
-  const firstUnsavedIds = new Map<string, number>();
-  for (let position = log.next - 1; position >= log.end; position--) {
-    const { origin, firstId } = summarize(log.at(position));
-    if (firstId > 0) firstUnsavedIds.set(origin, firstId);
-  }
+  const firstUnsavedIds = findFirstUnsavedIds(log);
   return control
     .query((node) => node.vector())
     .map(({ identifier, nextId }) =>
@@ -174,7 +169,7 @@ function resolveStart(
   { resumeToken, fromBeginning }: WatchRumorsRequest,
 ): StartPosition {
   if (resumeToken !== '') return resolveResumeToken(resumeToken, log, incarnation);
-  return { position: fromBeginning ? log.oldest : endOfHistory(log), logReset: false };
+  return { position: fromBeginning ? log.oldest : log.end, logReset: false };
 }
 
 /**

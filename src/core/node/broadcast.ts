@@ -62,6 +62,8 @@ export class Broadcast {
     const { context, settings, rumors, peers } = this.parts;
     if (settings.joinHistory < LIMITS.maxRumorId && rumors.origins.length === 0)
       this.join = new Join(this.parts, this.history);
+    // Restored messages can be part of the backlog. Queries must not start the tracking, because that changes the run.
+    if (rumors.log.next > 0) this.ownBacklog ??= new Backlog(this.parts, this.progress);
     this.antiEntropy = new AntiEntropy(this.parts, this);
     for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.count); at++)
       this.antiEntropy.sendVector(peers.at(at));
@@ -72,6 +74,10 @@ export class Broadcast {
   }
 
   // Publishing.
+
+  get hasFullBacklog(): boolean {
+    return this.ownBacklog?.isFull === true;
+  }
 
   /** Creates this node's next rumors and starts disseminating them. An undefined content yields a route rumor. */
   publish(contents: readonly (Content | undefined)[], request?: PublishedRequest): void {

@@ -6,7 +6,7 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import { textSize } from '../../wire/protobuf.js';
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
-import { type RequestedRumors, resolveOrigin } from './version-vector.js';
+import { hasUnsavedRumors, type RequestedRumors, resolveOrigin } from './version-vector.js';
 
 /**
  * Suspends a call until the node changes, the call is canceled or the server shuts down. The caller must check its
@@ -138,7 +138,7 @@ export async function awaitVersionVector(
         })),
       ),
     );
-  await awaitMessagesSaved(control);
+  if (control.query((node) => hasUnsavedRumors(node, vector))) await awaitMessagesSaved(control);
 }
 
 /**

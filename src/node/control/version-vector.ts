@@ -1,5 +1,7 @@
 // Presents a node's version vector to clients, which refer to origins by node name and, optionally, by epoch.
 
+import type { MessageLog } from '../../core/rumors/log.js';
+import { summarize } from '../../core/rumors/log-entry.js';
 import { joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { NodeView } from './node-control.js';
@@ -23,4 +25,20 @@ export function listVersionVector(node: NodeView): readonly Want[] {
 /** Returns the origin that a client refers to. Without an epoch, this is the node's latest known epoch. */
 export function resolveOrigin(node: NodeView, { origin, epoch = '' }: Omit<RequestedRumors, 'lastId'>): string {
   return epoch === '' ? (node.latestOriginOf?.(origin) ?? origin) : joinOrigin(origin, epoch);
+}
+
+/** Returns the first ID of each origin that readers cannot see yet, because its log entry is not saved. */
+export function findFirstUnsavedIds(log: MessageLog): ReadonlyMap<string, number> {
+  const firstIds = new Map<string, number>();
+  for (let position = log.next - 1; position >= log.end; position--) {
+    const { origin, firstId } = summarize(log.at(position));
+    if (firstId > 0) firstIds.set(origin, firstId);
+  }
+  return firstIds;
+}
+
+/** Returns whether a node has accepted one of the requested rumors but has not saved it yet. */
+export function hasUnsavedRumors(node: NodeView, vector: readonly RequestedRumors[]): boolean {
+  const firstIds = findFirstUnsavedIds(node.log);
+  return vector.some((each) => (firstIds.get(resolveOrigin(node, each)) ?? Number.POSITIVE_INFINITY) <= each.lastId);
 }

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc';
 import { apiError } from '../../api/api-error.js';
-import { encodeResumeToken, endOfHistory } from '../../api/messages/resume-token.js';
+import { encodeResumeToken } from '../../api/messages/resume-token.js';
 import type { PublishListener } from '../../api/methods/send.js';
 import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/node-route.js';
 import { createNodeService } from '../../api/node-service.js';
@@ -220,7 +220,7 @@ class NodeRoutes {
   /** Returns the resume token for the end of an emulated node's log, even if the node is down or paused. */
   endOfLog(node: number): string | undefined {
     const control = this.engine.time.isVirtual ? this.engine.control(node) : undefined;
-    const token = control?.query(({ log }) => encodeResumeToken(log, control.info.incarnation, endOfHistory(log)));
+    const token = control?.query(({ log }) => encodeResumeToken(log, control.info.incarnation, log.end));
     if (token !== undefined) this.tokenGuard.allow(token);
     return token;
   }

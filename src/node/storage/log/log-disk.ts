@@ -11,6 +11,8 @@ export type DiskCallback = (error: Error | null) => void;
 export interface LogDisk {
   /** Identifier that changes at each boot of the machine, when unsynced writes may have been lost. Empty if unknown. */
   readonly bootId: string;
+  /** Whether all data that is readable when the log opens is guaranteed to survive a power failure. */
+  readonly isSyncedAtOpen?: boolean;
   /** Returns the names of the files. A new file is listed under its name only after it is committed. */
   list(): readonly string[];
   open(name: string): LogFile;

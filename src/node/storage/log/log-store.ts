@@ -269,7 +269,7 @@ export class LogStore {
     this.open(group);
     group.endPosition = state.position;
     if (trailingBytes > 0 || dataLossReason !== undefined || !last.isGroupComplete) this.openGroup = undefined;
-    this.savedEnd = wasClosed ? state.position : syncedPosition;
+    this.savedEnd = wasClosed || this.disk.isSyncedAtOpen === true ? state.position : syncedPosition;
   }
 
   /**

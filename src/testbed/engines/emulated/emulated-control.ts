@@ -65,6 +65,7 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
     const { time } = host;
     this.files = new EmulatedFileControl(
       (act) => this.command(act),
+      (read) => this.query(read),
       () => host.fileDisk(index),
     );
     this.clock = {
@@ -164,6 +165,7 @@ class EmulatedFileControl implements FileControl {
   /** @param disk Returns the node's file store, or undefined if the node has not used files yet. */
   constructor(
     private readonly act: RunCommand,
+    private readonly query: RunCommand,
     private readonly disk: () => MemoryDisk | undefined,
   ) {}
 
@@ -189,7 +191,7 @@ class EmulatedFileControl implements FileControl {
   }
 
   content(metahash: string): AsyncIterable<Uint8Array> {
-    const file = this.act(({ files }) => files.find(metahash));
+    const file = this.query(({ files }) => files.find(metahash));
     if (file === undefined)
       throw new PeersterError('UNKNOWN_FILE', 'the node has no file with this metahash; download the file first');
     const bytes = file.isComplete ? this.disk()?.bytesOf(metahash) : undefined;

@@ -174,6 +174,7 @@ const DISK_FULL_DURATION_MS = 10_000;
  * can fail, as specified by its `DiskBehavior`.
  */
 export class VirtualLogDisk implements LogDisk {
+  readonly isSyncedAtOpen = true;
   private readonly files = new Map<string, VirtualFile>();
   private readonly pending = new Set<PendingWrite>();
   private bootCount = 0;
@@ -254,7 +255,8 @@ export class VirtualLogDisk implements LogDisk {
 
   /**
    * Applies the effects of a crash before the node restarts: truncates pending writes, deletes temporary files, and
-   * possibly simulates a power failure.
+   * possibly simulates a power failure. The remaining data is then synced. A real node syncs its log before it serves
+   * calls, whereas an emulated node serves calls at the instant of its restart.
    */
   recover(): void {
     const { random, behavior } = this;
@@ -264,6 +266,7 @@ export class VirtualLogDisk implements LogDisk {
     this.freeSpace();
     for (const [name, { isCommitted }] of this.files) if (!isCommitted) this.files.delete(name);
     if (behavior.powerLoss > 0 && random.chance(behavior.powerLoss)) this.losePower();
+    for (const file of this.files.values()) file.syncAll();
   }
 
   /** Copies the files on the disk. The node may be running. */
@@ -285,8 +288,8 @@ export class VirtualLogDisk implements LogDisk {
     for (const [name, bytes] of backup) {
       const file = this.create(name) as VirtualFile;
       file.apply(0, bytes);
-      file.syncOldest(1);
-      file.isCommitted = file.isDirectorySynced = true;
+      file.syncAll();
+      file.isCommitted = true;
     }
   }
 
@@ -392,6 +395,13 @@ class VirtualFile implements LogFile {
   /** Makes the oldest `count` unsynced writes durable. */
   syncOldest(count: number): void {
     for (const { at, bytes } of this.unsynced.splice(0, count)) this.synced.write(at, bytes);
+  }
+
+  /** Makes the visible contents and the directory entry durable. */
+  syncAll(): void {
+    this.unsynced = [];
+    this.synced = this.visible.copy();
+    this.isDirectorySynced = true;
   }
 
   /** Discards the unsynced writes. After a failed sync, the kernel marks the pages as clean and never writes them. */

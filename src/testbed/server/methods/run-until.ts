@@ -8,6 +8,7 @@ import { stringToEnum } from '../../../api/messages/enums.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { hasUnsavedRumors } from '../../../node/control/version-vector.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { formatOrigin, originOf, splitOrigin, validateEpoch } from '../../../text/origin.js';
 import {
@@ -159,7 +160,7 @@ async function waitUntilConverged(
   return false;
 }
 
-/** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
+/** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have saved the rumors. */
 function vectorCondition(
   { engine, random, latestOrigins }: HostedNetwork,
   { nodes, versionVector }: api.DeliveredCondition,
@@ -174,7 +175,9 @@ function vectorCondition(
   const holdsAt = (index: number): boolean => {
     const node = selected?.[index] ?? index;
     if (selected === undefined && engine.state(node) !== 'up') return true;
-    return versionVector.every((each) => engine.nextId(node, latestOrigins.resolve(each)) > each.lastId);
+    if (versionVector.some((each) => engine.nextId(node, latestOrigins.resolve(each)) <= each.lastId)) return false;
+    const saving = engine.state(node) === 'up' && engine.hasSavedLog?.(node) === false ? engine.node?.(node) : undefined;
+    return saving === undefined || !hasUnsavedRumors(saving, versionVector);
   };
   return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
