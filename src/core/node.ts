@@ -22,6 +22,7 @@ import type { PublishedRequest } from './mode.js';
 import { ClusterMode } from './modes/cluster-mode.js';
 import { CourseMode } from './modes/course-mode.js';
 import { Broadcast } from './node/broadcast.js';
+import type { CatchUpProgress } from './node/catch-up.js';
 import { Drain, type DrainReport } from './node/drain.js';
 import { type NodeOptions, NodeRuntime } from './node/runtime.js';
 import { StartupCheck, type StartupWait } from './node/startup-check.js';
@@ -116,6 +117,7 @@ export class Node {
   /** Sets the node's clock to `now` (monotonic milliseconds) and fires all timers that are due. */
   advanceTo(now: number): this {
     this.parts.now = now;
+    this.broadcast.checkCatchUps();
     this.parts.timers.fire(now);
     return this;
   }
@@ -199,7 +201,10 @@ export class Node {
   }
 
   private receiveRun(run: RumorRun, from: Peer): DropReason | void {
+    const { version } = this.parts.rumors;
     const reason = this.broadcast.receiver.receive(run, from);
+    if (this.broadcast.catchUps !== undefined && this.parts.rumors.version > version)
+      for (const catchUp of this.broadcast.catchUps) catchUp.onAccepted(run[0], from);
     this.handover?.onRumor(lastOf(run), from);
     return reason;
   }
@@ -297,6 +302,14 @@ export class Node {
   get startupWait(): StartupWait | undefined {
     if (this.startupCheck !== undefined) return this.startupCheck.wait;
     return this.membership?.hasJoined === false ? { kind: 'seed' } : undefined;
+  }
+
+  /**
+   * Returns the catch-up that began when the node started. If that catch-up has ended, returns a catch-up with the
+   * rumors that the node is known to be missing at the monotonic time `now`. Does not change the node's behavior.
+   */
+  observeCatchUp(now: number): CatchUpProgress {
+    return this.broadcast.observeCatchUp(now);
   }
 
   /** Throws CLOSED if the node is draining. */

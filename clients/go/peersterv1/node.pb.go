@@ -2548,8 +2548,11 @@ type WatchRumorsRequest struct {
 	// Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
 	// minimum is 100 ms.
 	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
+	// (`*`) fails with INVALID_ARGUMENT if this field is set.
+	ReportCaughtUp bool `protobuf:"varint,5,opt,name=report_caught_up,json=reportCaughtUp,proto3" json:"report_caught_up,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WatchRumorsRequest) Reset() {
@@ -2610,6 +2613,13 @@ func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
 	return nil
 }
 
+func (x *WatchRumorsRequest) GetReportCaughtUp() bool {
+	if x != nil {
+		return x.ReportCaughtUp
+	}
+	return false
+}
+
 // Response message for NodeService.WatchRumors.
 type WatchRumorsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2620,6 +2630,7 @@ type WatchRumorsResponse struct {
 	//	*WatchRumorsResponse_Subscribed
 	//	*WatchRumorsResponse_Batch
 	//	*WatchRumorsResponse_Progress
+	//	*WatchRumorsResponse_CaughtUp
 	Event isWatchRumorsResponse_Event `protobuf_oneof:"event"`
 	// An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect.
 	ResumeToken   string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
@@ -2691,6 +2702,15 @@ func (x *WatchRumorsResponse) GetProgress() *WatchProgress {
 	return nil
 }
 
+func (x *WatchRumorsResponse) GetCaughtUp() *CaughtUp {
+	if x != nil {
+		if x, ok := x.Event.(*WatchRumorsResponse_CaughtUp); ok {
+			return x.CaughtUp
+		}
+	}
+	return nil
+}
+
 func (x *WatchRumorsResponse) GetResumeToken() string {
 	if x != nil {
 		return x.ResumeToken
@@ -2718,11 +2738,18 @@ type WatchRumorsResponse_Progress struct {
 	Progress *WatchProgress `protobuf:"bytes,3,opt,name=progress,proto3,oneof"`
 }
 
+type WatchRumorsResponse_CaughtUp struct {
+	// The watch has caught up. Sent once, and only if the request sets `report_caught_up`.
+	CaughtUp *CaughtUp `protobuf:"bytes,5,opt,name=caught_up,json=caughtUp,proto3,oneof"`
+}
+
 func (*WatchRumorsResponse_Subscribed) isWatchRumorsResponse_Event() {}
 
 func (*WatchRumorsResponse_Batch) isWatchRumorsResponse_Event() {}
 
 func (*WatchRumorsResponse_Progress) isWatchRumorsResponse_Event() {}
+
+func (*WatchRumorsResponse_CaughtUp) isWatchRumorsResponse_Event() {}
 
 // The first response of WatchRumors and WatchEvents, which confirms that the watch is established.
 type Subscribed struct {
@@ -2791,6 +2818,52 @@ func (x *Subscribed) GetVersionVector() []*VersionVectorEntry {
 	return nil
 }
 
+// The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
+// neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
+//
+// After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
+// messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
+// messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
+//
+// The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
+// waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
+// known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
+type CaughtUp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CaughtUp) Reset() {
+	*x = CaughtUp{}
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CaughtUp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CaughtUp) ProtoMessage() {}
+
+func (x *CaughtUp) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CaughtUp.ProtoReflect.Descriptor instead.
+func (*CaughtUp) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+}
+
 // A group of messages that is delivered in one WatchRumors response.
 type MessageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2803,7 +2876,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2815,7 +2888,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2828,7 +2901,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -2853,7 +2926,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +2938,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +2951,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WatchProgress) GetPendingMessage() string {
@@ -2906,7 +2979,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2918,7 +2991,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2931,7 +3004,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -2952,7 +3025,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2964,7 +3037,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2977,7 +3050,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -2998,7 +3071,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3010,7 +3083,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3023,7 +3096,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -3042,7 +3115,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3054,7 +3127,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3067,7 +3140,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 // Request message for NodeService.ListPeers.
@@ -3084,7 +3157,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3096,7 +3169,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3109,7 +3182,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -3139,7 +3212,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3151,7 +3224,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3164,7 +3237,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -3203,7 +3276,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3288,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3301,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Peer) GetAddress() string {
@@ -3301,7 +3374,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3386,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3399,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Member) GetName() string {
@@ -3405,7 +3478,7 @@ type MemberFilter struct {
 
 func (x *MemberFilter) Reset() {
 	*x = MemberFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3417,7 +3490,7 @@ func (x *MemberFilter) String() string {
 func (*MemberFilter) ProtoMessage() {}
 
 func (x *MemberFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3430,7 +3503,7 @@ func (x *MemberFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberFilter.ProtoReflect.Descriptor instead.
 func (*MemberFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *MemberFilter) GetStates() []MemberState {
@@ -3469,7 +3542,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3481,7 +3554,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3494,7 +3567,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListMembersRequest) GetPageSize() int32 {
@@ -3547,7 +3620,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3632,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3645,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -3605,7 +3678,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3617,7 +3690,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3630,7 +3703,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 // Response message for NodeService.WatchMembers.
@@ -3653,7 +3726,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3665,7 +3738,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3678,7 +3751,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WatchMembersResponse) GetEvent() isWatchMembersResponse_Event {
@@ -3753,7 +3826,7 @@ type MemberSnapshot struct {
 
 func (x *MemberSnapshot) Reset() {
 	*x = MemberSnapshot{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +3838,7 @@ func (x *MemberSnapshot) String() string {
 func (*MemberSnapshot) ProtoMessage() {}
 
 func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +3851,7 @@ func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSnapshot.ProtoReflect.Descriptor instead.
 func (*MemberSnapshot) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *MemberSnapshot) GetMembers() []*Member {
@@ -3810,7 +3883,7 @@ type MemberChange struct {
 
 func (x *MemberChange) Reset() {
 	*x = MemberChange{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3822,7 +3895,7 @@ func (x *MemberChange) String() string {
 func (*MemberChange) ProtoMessage() {}
 
 func (x *MemberChange) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3835,7 +3908,7 @@ func (x *MemberChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChange.ProtoReflect.Descriptor instead.
 func (*MemberChange) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MemberChange) GetMember() *Member {
@@ -3875,7 +3948,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3887,7 +3960,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3900,7 +3973,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -3929,7 +4002,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3941,7 +4014,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3954,7 +4027,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JoinResponse) GetReachedAddresses() []string {
@@ -3979,7 +4052,7 @@ type UpdateTagsRequest struct {
 
 func (x *UpdateTagsRequest) Reset() {
 	*x = UpdateTagsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4064,7 @@ func (x *UpdateTagsRequest) String() string {
 func (*UpdateTagsRequest) ProtoMessage() {}
 
 func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4077,7 @@ func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTagsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UpdateTagsRequest) GetTags() map[string]string {
@@ -4032,7 +4105,7 @@ type UpdateTagsResponse struct {
 
 func (x *UpdateTagsResponse) Reset() {
 	*x = UpdateTagsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4044,7 +4117,7 @@ func (x *UpdateTagsResponse) String() string {
 func (*UpdateTagsResponse) ProtoMessage() {}
 
 func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4057,7 +4130,7 @@ func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTagsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpdateTagsResponse) GetTags() map[string]string {
@@ -4078,7 +4151,7 @@ type ForceLeaveRequest struct {
 
 func (x *ForceLeaveRequest) Reset() {
 	*x = ForceLeaveRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4090,7 +4163,7 @@ func (x *ForceLeaveRequest) String() string {
 func (*ForceLeaveRequest) ProtoMessage() {}
 
 func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4103,7 +4176,7 @@ func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveRequest.ProtoReflect.Descriptor instead.
 func (*ForceLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ForceLeaveRequest) GetName() string {
@@ -4122,7 +4195,7 @@ type ForceLeaveResponse struct {
 
 func (x *ForceLeaveResponse) Reset() {
 	*x = ForceLeaveResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4134,7 +4207,7 @@ func (x *ForceLeaveResponse) String() string {
 func (*ForceLeaveResponse) ProtoMessage() {}
 
 func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4147,7 +4220,7 @@ func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveResponse.ProtoReflect.Descriptor instead.
 func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 // Request message for NodeService.SearchFiles.
@@ -4169,7 +4242,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4254,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4267,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -4235,7 +4308,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4320,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4333,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -4334,7 +4407,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4419,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4432,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -4388,7 +4461,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4473,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4486,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -4465,7 +4538,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4477,7 +4550,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4490,7 +4563,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -4518,7 +4591,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4530,7 +4603,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4543,7 +4616,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -4562,7 +4635,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4647,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4660,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -4604,7 +4677,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4616,7 +4689,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4629,7 +4702,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -4659,7 +4732,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4671,7 +4744,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4684,7 +4757,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -4710,7 +4783,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +4795,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +4808,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -4747,7 +4820,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4759,7 +4832,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4772,7 +4845,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 // An entry in a node's routing table.
@@ -4792,7 +4865,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4804,7 +4877,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4817,7 +4890,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Route) GetDestination() string {
@@ -4859,7 +4932,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4871,7 +4944,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4884,7 +4957,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -4959,7 +5032,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4971,7 +5044,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4984,7 +5057,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -5014,7 +5087,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5026,7 +5099,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5039,7 +5112,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *NodeFile) GetName() string {
@@ -5091,7 +5164,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5103,7 +5176,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5116,7 +5189,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -5146,7 +5219,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5158,7 +5231,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5171,7 +5244,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -5204,7 +5277,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5216,7 +5289,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5229,7 +5302,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5270,7 +5343,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5282,7 +5355,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5295,7 +5368,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5368,7 +5441,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +5453,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +5466,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -5422,7 +5495,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5507,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5520,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -5500,7 +5573,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5512,7 +5585,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5525,7 +5598,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -5560,7 +5633,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5572,7 +5645,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5585,7 +5658,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -5606,7 +5679,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5618,7 +5691,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5631,7 +5704,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -5652,7 +5725,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +5737,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +5750,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -5696,7 +5769,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5708,7 +5781,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5721,7 +5794,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -5738,7 +5811,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5750,7 +5823,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5763,7 +5836,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -5789,7 +5862,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5801,7 +5874,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5814,7 +5887,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -5826,7 +5899,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5838,7 +5911,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5851,7 +5924,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -5865,7 +5938,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +5950,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +5963,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -5914,7 +5987,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5926,7 +5999,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5939,7 +6012,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -5967,7 +6040,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5979,7 +6052,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5992,7 +6065,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6013,7 +6086,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6025,7 +6098,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6038,7 +6111,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -6065,7 +6138,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6077,7 +6150,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6090,7 +6163,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6214,7 +6287,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6226,7 +6299,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6239,7 +6312,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -6442,7 +6515,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6454,7 +6527,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6467,7 +6540,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 // Response message for NodeService.Shutdown.
@@ -6479,7 +6552,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6491,7 +6564,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6504,7 +6577,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -6668,25 +6741,29 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
 	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
-	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\xda\x01\n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\x84\x02\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
-	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\"\xe9\x01\n" +
+	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12(\n" +
+	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\"\x9f\x02\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
 	"subscribed\x121\n" +
 	"\x05batch\x18\x02 \x01(\v2\x19.peerster.v1.MessageBatchH\x00R\x05batch\x128\n" +
-	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x12!\n" +
+	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x124\n" +
+	"\tcaught_up\x18\x05 \x01(\v2\x15.peerster.v1.CaughtUpH\x00R\bcaughtUp\x12!\n" +
 	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
 	"\x05event\"\x94\x01\n" +
 	"\n" +
 	"Subscribed\x12\x1b\n" +
 	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +
 	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\x12F\n" +
-	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"D\n" +
+	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\n" +
+	"\n" +
+	"\bCaughtUp\"D\n" +
 	"\fMessageBatch\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"z\n" +
 	"\rWatchProgress\x12'\n" +
@@ -7042,7 +7119,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
@@ -7076,212 +7153,214 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*WatchRumorsRequest)(nil),        // 29: peerster.v1.WatchRumorsRequest
 	(*WatchRumorsResponse)(nil),       // 30: peerster.v1.WatchRumorsResponse
 	(*Subscribed)(nil),                // 31: peerster.v1.Subscribed
-	(*MessageBatch)(nil),              // 32: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),             // 33: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 34: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 35: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 36: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 37: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 38: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 39: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 40: peerster.v1.Peer
-	(*Member)(nil),                    // 41: peerster.v1.Member
-	(*MemberFilter)(nil),              // 42: peerster.v1.MemberFilter
-	(*ListMembersRequest)(nil),        // 43: peerster.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),       // 44: peerster.v1.ListMembersResponse
-	(*WatchMembersRequest)(nil),       // 45: peerster.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),      // 46: peerster.v1.WatchMembersResponse
-	(*MemberSnapshot)(nil),            // 47: peerster.v1.MemberSnapshot
-	(*MemberChange)(nil),              // 48: peerster.v1.MemberChange
-	(*JoinRequest)(nil),               // 49: peerster.v1.JoinRequest
-	(*JoinResponse)(nil),              // 50: peerster.v1.JoinResponse
-	(*UpdateTagsRequest)(nil),         // 51: peerster.v1.UpdateTagsRequest
-	(*UpdateTagsResponse)(nil),        // 52: peerster.v1.UpdateTagsResponse
-	(*ForceLeaveRequest)(nil),         // 53: peerster.v1.ForceLeaveRequest
-	(*ForceLeaveResponse)(nil),        // 54: peerster.v1.ForceLeaveResponse
-	(*SearchFilesRequest)(nil),        // 55: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 56: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 57: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 58: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 59: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 60: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 61: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 62: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 63: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 64: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 65: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 66: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 67: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 68: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 69: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 70: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 71: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 72: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 73: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 74: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 75: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 76: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 77: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 78: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 79: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 80: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),         // 81: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),        // 82: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),   // 83: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 84: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 85: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 86: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 87: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 88: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 89: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 90: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 91: peerster.v1.ShutdownResponse
-	nil,                               // 92: peerster.v1.MembershipSummary.TagsEntry
-	nil,                               // 93: peerster.v1.Member.TagsEntry
-	nil,                               // 94: peerster.v1.MemberFilter.TagsEntry
-	nil,                               // 95: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                               // 96: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*timestamppb.Timestamp)(nil),     // 97: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 98: google.protobuf.Duration
+	(*CaughtUp)(nil),                  // 32: peerster.v1.CaughtUp
+	(*MessageBatch)(nil),              // 33: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),             // 34: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 35: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 36: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 37: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 38: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 39: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 40: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 41: peerster.v1.Peer
+	(*Member)(nil),                    // 42: peerster.v1.Member
+	(*MemberFilter)(nil),              // 43: peerster.v1.MemberFilter
+	(*ListMembersRequest)(nil),        // 44: peerster.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),       // 45: peerster.v1.ListMembersResponse
+	(*WatchMembersRequest)(nil),       // 46: peerster.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),      // 47: peerster.v1.WatchMembersResponse
+	(*MemberSnapshot)(nil),            // 48: peerster.v1.MemberSnapshot
+	(*MemberChange)(nil),              // 49: peerster.v1.MemberChange
+	(*JoinRequest)(nil),               // 50: peerster.v1.JoinRequest
+	(*JoinResponse)(nil),              // 51: peerster.v1.JoinResponse
+	(*UpdateTagsRequest)(nil),         // 52: peerster.v1.UpdateTagsRequest
+	(*UpdateTagsResponse)(nil),        // 53: peerster.v1.UpdateTagsResponse
+	(*ForceLeaveRequest)(nil),         // 54: peerster.v1.ForceLeaveRequest
+	(*ForceLeaveResponse)(nil),        // 55: peerster.v1.ForceLeaveResponse
+	(*SearchFilesRequest)(nil),        // 56: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 57: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 58: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 59: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 60: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 61: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 62: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 63: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 64: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 65: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 66: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 67: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 68: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 69: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 70: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 71: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 72: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 73: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 74: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 75: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 76: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 77: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 78: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 79: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 80: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 81: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),         // 82: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),        // 83: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),   // 84: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 85: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 86: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 87: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 88: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 89: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 90: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 91: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 92: peerster.v1.ShutdownResponse
+	nil,                               // 93: peerster.v1.MembershipSummary.TagsEntry
+	nil,                               // 94: peerster.v1.Member.TagsEntry
+	nil,                               // 95: peerster.v1.MemberFilter.TagsEntry
+	nil,                               // 96: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                               // 97: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*timestamppb.Timestamp)(nil),     // 98: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 99: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	97,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	98,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	97,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	98,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	21,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	20,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
 	19,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	97,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	92,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	98,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	98,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	93,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	99,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
 	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	98,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	98,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	99,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	99,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
 	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
 	26,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	98,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	99,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
 	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
 	26,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	98,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	99,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
 	31,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	32,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	33,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	11,  // 28: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	10,  // 29: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	98,  // 30: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
-	40,  // 31: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	40,  // 32: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	97,  // 33: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,   // 34: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,   // 35: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	5,   // 36: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
-	6,   // 37: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	97,  // 38: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	93,  // 39: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
-	5,   // 40: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	94,  // 41: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	42,  // 42: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	98,  // 43: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	41,  // 44: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	47,  // 45: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	48,  // 46: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	41,  // 47: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	41,  // 48: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 49: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	97,  // 50: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	98,  // 51: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	95,  // 52: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	96,  // 53: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	57,  // 54: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	58,  // 55: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	59,  // 56: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	7,   // 57: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	66,  // 58: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	69,  // 59: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	69,  // 60: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	74,  // 61: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	75,  // 62: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	69,  // 63: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	76,  // 64: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 65: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 66: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	98,  // 67: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 68: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 69: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	31,  // 70: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	89,  // 71: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	8,   // 72: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	97,  // 73: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 74: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 75: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	58,  // 76: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 77: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 78: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	22,  // 79: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	24,  // 80: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	27,  // 81: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	29,  // 82: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	34,  // 83: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	36,  // 84: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	38,  // 85: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	43,  // 86: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	45,  // 87: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	49,  // 88: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	51,  // 89: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	53,  // 90: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
-	55,  // 91: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	60,  // 92: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	62,  // 93: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	64,  // 94: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	67,  // 95: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	70,  // 96: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	72,  // 97: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	77,  // 98: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	79,  // 99: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	81,  // 100: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	83,  // 101: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	85,  // 102: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	87,  // 103: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	90,  // 104: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 105: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	23,  // 106: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	25,  // 107: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	28,  // 108: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	30,  // 109: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	35,  // 110: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	37,  // 111: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	39,  // 112: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	44,  // 113: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	46,  // 114: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	50,  // 115: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	52,  // 116: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	54,  // 117: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
-	56,  // 118: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	61,  // 119: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	63,  // 120: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	65,  // 121: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	68,  // 122: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	71,  // 123: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	73,  // 124: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	78,  // 125: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	80,  // 126: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	82,  // 127: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	84,  // 128: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	86,  // 129: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	88,  // 130: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	91,  // 131: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	105, // [105:132] is the sub-list for method output_type
-	78,  // [78:105] is the sub-list for method input_type
-	78,  // [78:78] is the sub-list for extension type_name
-	78,  // [78:78] is the sub-list for extension extendee
-	0,   // [0:78] is the sub-list for field type_name
+	33,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	34,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	32,  // 28: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
+	11,  // 29: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	10,  // 30: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	99,  // 31: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	41,  // 32: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	41,  // 33: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	98,  // 34: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 35: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 36: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	5,   // 37: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	6,   // 38: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	98,  // 39: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	94,  // 40: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	5,   // 41: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	95,  // 42: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	43,  // 43: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	99,  // 44: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	42,  // 45: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	48,  // 46: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	49,  // 47: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	42,  // 48: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	42,  // 49: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 50: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	98,  // 51: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	99,  // 52: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	96,  // 53: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	97,  // 54: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	58,  // 55: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	59,  // 56: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	60,  // 57: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	7,   // 58: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	67,  // 59: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	70,  // 60: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	70,  // 61: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	75,  // 62: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	76,  // 63: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	70,  // 64: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	77,  // 65: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 66: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 67: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	99,  // 68: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 69: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 70: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	31,  // 71: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	90,  // 72: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	8,   // 73: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	98,  // 74: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 75: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 76: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	59,  // 77: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 78: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 79: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	22,  // 80: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	24,  // 81: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	27,  // 82: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	29,  // 83: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	35,  // 84: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	37,  // 85: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	39,  // 86: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	44,  // 87: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	46,  // 88: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	50,  // 89: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	52,  // 90: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	54,  // 91: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	56,  // 92: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	61,  // 93: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	63,  // 94: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	65,  // 95: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	68,  // 96: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	71,  // 97: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	73,  // 98: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	78,  // 99: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	80,  // 100: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	82,  // 101: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	84,  // 102: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	86,  // 103: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	88,  // 104: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	91,  // 105: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 106: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	23,  // 107: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	25,  // 108: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	28,  // 109: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	30,  // 110: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	36,  // 111: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	38,  // 112: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	40,  // 113: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	45,  // 114: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	47,  // 115: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	51,  // 116: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	53,  // 117: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	55,  // 118: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	57,  // 119: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	62,  // 120: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	64,  // 121: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	66,  // 122: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	69,  // 123: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	72,  // 124: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	74,  // 125: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	79,  // 126: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	81,  // 127: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	83,  // 128: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	85,  // 129: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	87,  // 130: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	89,  // 131: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	92,  // 132: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	106, // [106:133] is the sub-list for method output_type
+	79,  // [79:106] is the sub-list for method input_type
+	79,  // [79:79] is the sub-list for extension type_name
+	79,  // [79:79] is the sub-list for extension extendee
+	0,   // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -7306,32 +7385,33 @@ func file_peerster_v1_node_proto_init() {
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
+		(*WatchRumorsResponse_CaughtUp)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[37].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[38].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[47].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[48].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[58].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[59].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[64].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[65].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[79].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[80].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[80].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[81].OneofWrappers = []any{
 		(*TraceEvent_Text)(nil),
 		(*TraceEvent_Data)(nil),
 	}
@@ -7341,7 +7421,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   88,
+			NumMessages:   89,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

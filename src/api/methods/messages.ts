@@ -14,6 +14,7 @@ import type {
   VersionVectorEntry,
   WatchRumorsRequest,
 } from '../../gen/peerster/v1/node.js';
+import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
 import {
   awaitChange,
   awaitMessagesSaved,
@@ -117,6 +118,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     waiter.wake();
   }, interval);
   const { clock } = context.control;
+  const marker = request.reportCaughtUp ? new CaughtUpMarker(context.control, () => waiter.wake()) : undefined;
   try {
     const versionVector = request.resumeToken === '' && !request.fromBeginning ? visibleVersionVector(context) : [];
     yield {
@@ -125,6 +127,11 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();
+      if (marker?.isDue(position)) {
+        marker.close();
+        yield { event: { $case: 'caughtUp', value: {} }, resumeToken: context.resumeTokenAt(position) };
+        continue;
+      }
       let response: Uint8Array | undefined;
       if (position < context.log.end) ({ response, next: position } = group.read(position));
       if (response !== undefined || isProgressDue) {
@@ -135,10 +142,11 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
         isProgressDue = false;
         progressTimer.refresh();
       } else if (position < context.log.end) await setImmediate();
-      else await waiter.wait();
+      else if (!marker?.isDue(position)) await waiter.wait();
     }
   } finally {
     clearInterval(progressTimer);
+    marker?.close();
     context.notifier.unregister(waiter);
     group.leave();
   }

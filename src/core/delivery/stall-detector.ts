@@ -124,6 +124,13 @@ export class StallDetector {
     }
   }
 
+  /** Calls `visit` for each lead that a peer has confirmed recently. The node may have caught up since. */
+  forEachLead(now: number, visit: (origin: string, peerNextId: number, peer: Peer) => void): void {
+    for (const [peer, { byOrigin }] of this.lags ?? [])
+      for (const [origin, { peerNextId, confirmedAt }] of byOrigin)
+        if (now - confirmedAt < STALL_TIMEOUT_MS) visit(origin, peerNextId, peer);
+  }
+
   /** Returns one stall per origin at the monotonic time `now`, oldest first. */
   list(now: number): Stall[] {
     this.update(now);

@@ -31,6 +31,7 @@ import {
 import type { Peer } from '../protocol/peer.js';
 import type { Origin } from '../rumors/origin.js';
 import { RouteRumorTimer } from '../unicast/routing-table.js';
+import { CatchUp } from './catch-up.js';
 import { History } from './history.js';
 import { Join } from './join.js';
 import { RumorReceiver } from './rumor-receiver.js';
@@ -46,6 +47,8 @@ export class Broadcast {
   routeRumors: RouteRumorTimer | undefined;
   /** Exists only if the node started without rumors and does not want the full history. */
   join: Join | undefined;
+  /** The catch-ups in progress, oldest first, or undefined if there are none. */
+  catchUps: readonly CatchUp[] | undefined;
   private ownBacklog: Backlog | undefined;
   private historyTracker: History | undefined;
   private rumorReceiver: RumorReceiver | undefined;
@@ -64,6 +67,7 @@ export class Broadcast {
       this.join = new Join(this.parts, this.history);
     // Restored messages can be part of the backlog. Queries must not start the tracking, because that changes the run.
     if (rumors.log.next > 0) this.ownBacklog ??= new Backlog(this.parts, this.progress);
+    if (this.parts.stalls !== undefined) this.catchUps = [new CatchUp(this.parts, context.now, this.node)];
     this.antiEntropy = new AntiEntropy(this.parts, this);
     for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.count); at++)
       this.antiEntropy.sendVector(peers.at(at));
@@ -138,6 +142,7 @@ export class Broadcast {
     peers.updateFromStatus(received, from);
     respondToStatus(this.parts, packet, from);
     this.join?.onStatus(packet, from);
+    this.catchUps?.[0]?.onStatus(statusOf(packet), from);
     if (settings.extensions) {
       if (packet.kind === 'history') {
         this.progressTracker?.onHistory(packet.history, from);
@@ -167,6 +172,7 @@ export class Broadcast {
     const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
     if (isReconciling) this.progressTracker?.onFingerprints(from);
     if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
+    if (isReconciling) this.catchUps?.[0]?.onMatchingFingerprints(packet.fingerprints, from);
     if (vector.want.length > 0 || rumors.version > 0) return this.strategy.onStatus(vector, from);
     // Neither node has any rumors, so there is no need to create the strategy.
     peers.markSynced(from);
@@ -179,6 +185,27 @@ export class Broadcast {
     this.historyTracker?.release();
     this.dissemination?.endIteration?.();
     this.dissemination?.delivery.endIteration();
+    this.checkCatchUps();
+  }
+
+  // Catching up.
+
+  /** See `Node.observeCatchUp`. */
+  observeCatchUp(now: number): CatchUp {
+    const first = this.catchUps?.[0];
+    if (first?.starting !== undefined) return first;
+    // A node that does not track stalls has no record of earlier reports, so it waits for new reports.
+    const catchUp = new CatchUp(this.parts, now, this.parts.stalls === undefined ? this.node : undefined);
+    this.parts.stalls?.forEachLead(now, (origin, nextId, peer) => catchUp.addTarget(origin, nextId, peer));
+    if (!catchUp.check()) this.catchUps = [...(this.catchUps ?? []), catchUp];
+    return catchUp;
+  }
+
+  /** Ends the catch-ups that are complete or have timed out. */
+  checkCatchUps(): void {
+    if (this.catchUps === undefined) return;
+    const remaining = this.catchUps.filter((catchUp) => !catchUp.check());
+    this.catchUps = remaining.length > 0 ? remaining : undefined;
   }
 
   // Removing rumors, origins and peers.

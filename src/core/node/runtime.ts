@@ -55,7 +55,7 @@ export interface NodeOptions {
   readonly cluster?: string | undefined;
   /** Converts monotonic time to Unix time, in milliseconds. Used only in a cluster. Defaults to virtual time. */
   readonly toWall?: ((at: number) => number) | undefined;
-  /** Whether the node tracks stalled replication for `listStalls`. Default: true. */
+  /** Whether the node tracks stalled replication and its catch-up after the start. Default: true. */
   readonly detectsStalls?: boolean | undefined;
   /** Returns whether a peer's address is this node's own address. */
   readonly isSelf: (peer: Peer) => boolean;

@@ -12,10 +12,10 @@ import type { NodeComponents } from '../delivery/components.js';
 import { STALL_TIMEOUT_MS } from '../delivery/stall-detector.js';
 import { solicitStatus } from '../delivery/statuses.js';
 import type { Membership } from '../membership/membership.js';
-import { LIMITS } from '../protocol/limits.js';
 import { Capability, historyPacket, type Status } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
+import { countWanted } from './catch-up.js';
 import type { Join } from './join.js';
 
 /** The condition that a starting member is waiting for. */
@@ -143,9 +143,7 @@ export class StartupCheck implements Timer {
   /** Returns the number of an origin's rumors below `nextId` that this node is missing and would accept from a peer. */
   private countMissing(origin: string, nextId: number, from: Peer): number {
     const { context, rumors } = this.parts;
-    if (origin === context.origin || nextId > LIMITS.maxRumorId + 1) return 0;
-    if (rumors.find(origin) === undefined && !rumors.wantsOrigin(origin, nextId, from)) return 0;
-    return Math.max(0, nextId - rumors.firstWantedId(origin));
+    return origin === context.origin ? 0 : countWanted(rumors, origin, nextId, from);
   }
 
   private requestPage(source: Source, after: string, peer: Peer): void {

@@ -4,6 +4,7 @@
 // RPC handlers serve real and emulated nodes.
 
 import type { LocalFile } from '../../core/files/catalog.js';
+import type { CatchUpProgress } from '../../core/node/catch-up.js';
 import type { DrainReport } from '../../core/node/drain.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
@@ -40,6 +41,8 @@ export interface NodeView {
   nextId(origin: string): number;
   /** See `Node.latestOriginOf`. Absent for external nodes, which have no epochs. */
   latestOriginOf?(name: string): string;
+  /** See `Node.observeCatchUp`. Absent for external nodes. */
+  observeCatchUp?(now: number): CatchUpProgress;
   listPeers(now: number): readonly PeerInfo[];
   readonly routes: { list(): readonly Route[] };
 }

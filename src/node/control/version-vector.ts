@@ -1,9 +1,9 @@
 // Presents a node's version vector to clients, which refer to origins by node name and, optionally, by epoch.
 
-import type { MessageLog } from '../../core/rumors/log.js';
-import { summarize } from '../../core/rumors/log-entry.js';
 import { joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import type { Want } from '../../core/protocol/packet.js';
+import type { MessageLog } from '../../core/rumors/log.js';
+import { summarize } from '../../core/rumors/log-entry.js';
 import type { NodeView } from './node-control.js';
 
 /** A client's reference to the rumors of an origin up to and including `lastId`. */

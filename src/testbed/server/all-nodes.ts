@@ -60,7 +60,11 @@ interface WatchedNetwork {
  */
 export function createAllNodesMethods(hosted: WatchedNetwork): RpcMethod[] {
   const handlers: ServiceHandlers<typeof SERVICE> = {
-    watchRumors: (request, call) => new AllNodesWatch(hosted, request, call).responses(),
+    watchRumors: (request, call) => {
+      if (request.reportCaughtUp)
+        throw invalidRequest('report_caught_up requires a single node; specify a node name instead of "*"');
+      return new AllNodesWatch(hosted, request, call).responses();
+    },
     listMessages: (request, call) => awaitMessage(hosted, request, call),
   };
   return bindService(SERVICE, handlers);

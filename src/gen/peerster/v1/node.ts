@@ -1210,7 +1210,14 @@ export interface WatchRumorsRequest {
    * Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
    * minimum is 100 ms.
    */
-  progressInterval: Duration | undefined;
+  progressInterval:
+    | Duration
+    | undefined;
+  /**
+   * Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
+   * (`*`) fails with INVALID_ARGUMENT if this field is set.
+   */
+  reportCaughtUp: boolean;
 }
 
 /** Response message for NodeService.WatchRumors. */
@@ -1229,6 +1236,9 @@ export interface WatchRumorsResponse {
     | //
     /** A heartbeat that indicates that there are no new matching messages up to `resume_token`. */
     { $case: "progress"; value: WatchProgress }
+    | //
+    /** The watch has caught up. Sent once, and only if the request sets `report_caught_up`. */
+    { $case: "caughtUp"; value: CaughtUp }
     | undefined;
   /** An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect. */
   resumeToken: string;
@@ -1251,6 +1261,21 @@ export interface Subscribed {
    * starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
    */
   versionVector: VersionVectorEntry[];
+}
+
+/**
+ * The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
+ * neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
+ *
+ * After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
+ * messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
+ * messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
+ *
+ * The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
+ * waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
+ * known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
+ */
+export interface CaughtUp {
 }
 
 /** A group of messages that is delivered in one WatchRumors response. */
@@ -5138,7 +5163,13 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
 };
 
 function createBaseWatchRumorsRequest(): WatchRumorsRequest {
-  return { resumeToken: "", fromBeginning: false, filter: undefined, progressInterval: undefined };
+  return {
+    resumeToken: "",
+    fromBeginning: false,
+    filter: undefined,
+    progressInterval: undefined,
+    reportCaughtUp: false,
+  };
 }
 
 export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
@@ -5154,6 +5185,9 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     }
     if (message.progressInterval !== undefined) {
       Duration.encode(message.progressInterval, writer.uint32(34).fork()).join();
+    }
+    if (message.reportCaughtUp !== false) {
+      writer.uint32(40).bool(message.reportCaughtUp);
     }
     return writer;
   },
@@ -5203,6 +5237,14 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
             message.progressInterval = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.reportCaughtUp = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5233,6 +5275,11 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
         : isSet(object.progress_interval)
         ? Duration.fromJSON(object.progress_interval)
         : undefined,
+      reportCaughtUp: isSet(object.reportCaughtUp)
+        ? globalThis.Boolean(object.reportCaughtUp)
+        : isSet(object.report_caught_up)
+        ? globalThis.Boolean(object.report_caught_up)
+        : false,
     };
   },
 
@@ -5250,6 +5297,9 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.progressInterval !== undefined) {
       obj.progressInterval = Duration.toJSON(message.progressInterval);
     }
+    if (message.reportCaughtUp !== false) {
+      obj.reportCaughtUp = message.reportCaughtUp;
+    }
     return obj;
   },
 
@@ -5266,6 +5316,7 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     message.progressInterval = (object.progressInterval !== undefined && object.progressInterval !== null)
       ? Duration.fromPartial(object.progressInterval)
       : undefined;
+    message.reportCaughtUp = object.reportCaughtUp ?? false;
     return message;
   },
 };
@@ -5285,6 +5336,9 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
         break;
       case "progress":
         WatchProgress.encode(message.event.value, writer.uint32(26).fork()).join();
+        break;
+      case "caughtUp":
+        CaughtUp.encode(message.event.value, writer.uint32(42).fork()).join();
         break;
     }
     if (message.resumeToken !== "") {
@@ -5330,6 +5384,14 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
             message.event = { $case: "progress", value: WatchProgress.decode(reader, reader.uint32()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.event = { $case: "caughtUp", value: CaughtUp.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 4: {
             if (tag !== 34) {
               break;
@@ -5358,6 +5420,10 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
         ? { $case: "batch", value: MessageBatch.fromJSON(object.batch) }
         : isSet(object.progress)
         ? { $case: "progress", value: WatchProgress.fromJSON(object.progress) }
+        : isSet(object.caughtUp)
+        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caughtUp) }
+        : isSet(object.caught_up)
+        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caught_up) }
         : undefined,
       resumeToken: isSet(object.resumeToken)
         ? globalThis.String(object.resumeToken)
@@ -5375,6 +5441,8 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
       obj.batch = MessageBatch.toJSON(message.event.value);
     } else if (message.event?.$case === "progress") {
       obj.progress = WatchProgress.toJSON(message.event.value);
+    } else if (message.event?.$case === "caughtUp") {
+      obj.caughtUp = CaughtUp.toJSON(message.event.value);
     }
     if (message.resumeToken !== "") {
       obj.resumeToken = message.resumeToken;
@@ -5403,6 +5471,12 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
       case "progress": {
         if (object.event?.value !== undefined && object.event?.value !== null) {
           message.event = { $case: "progress", value: WatchProgress.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "caughtUp": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "caughtUp", value: CaughtUp.fromPartial(object.event.value) };
         }
         break;
       }
@@ -5521,6 +5595,58 @@ export const Subscribed: MessageFns<Subscribed> = {
     message.logReset = object.logReset ?? false;
     message.virtualTime = object.virtualTime ?? false;
     message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseCaughtUp(): CaughtUp {
+  return {};
+}
+
+export const CaughtUp: MessageFns<CaughtUp> = {
+  encode(_: CaughtUp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CaughtUp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCaughtUp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): CaughtUp {
+    return {};
+  },
+
+  toJSON(_: CaughtUp): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<CaughtUp>): CaughtUp {
+    return CaughtUp.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<CaughtUp>): CaughtUp {
+    const message = createBaseCaughtUp();
     return message;
   },
 };

@@ -176,7 +176,8 @@ function vectorCondition(
     const node = selected?.[index] ?? index;
     if (selected === undefined && engine.state(node) !== 'up') return true;
     if (versionVector.some((each) => engine.nextId(node, latestOrigins.resolve(each)) <= each.lastId)) return false;
-    const saving = engine.state(node) === 'up' && engine.hasSavedLog?.(node) === false ? engine.node?.(node) : undefined;
+    const saving =
+      engine.state(node) === 'up' && engine.hasSavedLog?.(node) === false ? engine.node?.(node) : undefined;
     return saving === undefined || !hasUnsavedRumors(saving, versionVector);
   };
   return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };

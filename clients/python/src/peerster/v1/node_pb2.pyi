@@ -1356,6 +1356,7 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     FROM_BEGINNING_FIELD_NUMBER: builtins.int
     FILTER_FIELD_NUMBER: builtins.int
     PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
+    REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
     resume_token: builtins.str
     """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
@@ -1363,6 +1364,10 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     from_beginning: builtins.bool
     """Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
     messages. Ignored if `resume_token` is set.
+    """
+    report_caught_up: builtins.bool
+    """Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
+    (`*`) fails with INVALID_ARGUMENT if this field is set.
     """
     @property
     def filter(self) -> global___MessageFilter:
@@ -1381,9 +1386,10 @@ class WatchRumorsRequest(google.protobuf.message.Message):
         from_beginning: builtins.bool = ...,
         filter: global___MessageFilter | None = ...,
         progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
+        report_caught_up: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["filter", b"filter", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "from_beginning", b"from_beginning", "progress_interval", b"progress_interval", "resume_token", b"resume_token"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["filter", b"filter", "from_beginning", b"from_beginning", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
 
 global___WatchRumorsRequest = WatchRumorsRequest
 
@@ -1396,6 +1402,7 @@ class WatchRumorsResponse(google.protobuf.message.Message):
     SUBSCRIBED_FIELD_NUMBER: builtins.int
     BATCH_FIELD_NUMBER: builtins.int
     PROGRESS_FIELD_NUMBER: builtins.int
+    CAUGHT_UP_FIELD_NUMBER: builtins.int
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
     resume_token: builtins.str
     """An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect."""
@@ -1413,17 +1420,22 @@ class WatchRumorsResponse(google.protobuf.message.Message):
     def progress(self) -> global___WatchProgress:
         """A heartbeat that indicates that there are no new matching messages up to `resume_token`."""
 
+    @property
+    def caught_up(self) -> global___CaughtUp:
+        """The watch has caught up. Sent once, and only if the request sets `report_caught_up`."""
+
     def __init__(
         self,
         *,
         subscribed: global___Subscribed | None = ...,
         batch: global___MessageBatch | None = ...,
         progress: global___WatchProgress | None = ...,
+        caught_up: global___CaughtUp | None = ...,
         resume_token: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["batch", b"batch", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["batch", b"batch", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "progress"] | None: ...
+    def HasField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "progress", "caught_up"] | None: ...
 
 global___WatchRumorsResponse = WatchRumorsResponse
 
@@ -1460,6 +1472,28 @@ class Subscribed(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["log_reset", b"log_reset", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
 
 global___Subscribed = Subscribed
+
+@typing.final
+class CaughtUp(google.protobuf.message.Message):
+    """The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
+    neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
+
+    After a node starts, the marker follows the messages that each neighbor had when it first reported to the node. Later
+    messages do not delay the marker, but may precede it. If the node has caught up before, the marker follows the
+    messages that the node is known to be missing when the watch starts. On an external node, it follows the current log.
+
+    The marker does not prove that the node has every message, because an isolated node sends it too. The node stops
+    waiting after 10 anti-entropy periods without progress, but waits at least 5 seconds, or 20 seconds if a message is
+    known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___CaughtUp = CaughtUp
 
 @typing.final
 class MessageBatch(google.protobuf.message.Message):
