@@ -218,21 +218,20 @@ test('the run outcome INVALID maps to exit code 3', () => {
   expect([result.exitCode, String(result)]).toEqual([3, 'INVALID\nn1 is missing a message\nthe machine stalled']);
 });
 
-test('describeFailure reports the output of each node, the missing rumors and the seed', async () => {
+test('describeFailure reports the timeline, the missing rumors and the seed', async () => {
   const network = await openNetwork({
     topology: 'line',
     nodes: 3,
     seed: 7n,
-    maxOutputLines: 5,
   });
   await network.partition(['n3']);
   await network.node('n1').send('hello');
-  await network.advance(60_000); // Advance time so that routine Status lines follow the rumor in the output.
-  expect(await describeFailure(network)).toBe(`last output of n1:
-  CLIENT MESSAGE hello
-last output of n2:
-  RUMOR origin n1 from n1 ID 1 contents hello
-missing rumors:
+  await network.advance(60_000);
+  expect(await describeFailure(network)).toBe(`timeline:
+   0.000 s  fault linkFailure-1: partition between n3 and all other nodes
+   0.000 s  n1 sends hello  (missing at n3)
+  60.000 s  test failed; still active: partition between n3 and all other nodes
+not converged:
   n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)
 to reproduce, create the network with { engine: 'emulated', seed: 7 }`);
 });

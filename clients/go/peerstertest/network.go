@@ -3,10 +3,8 @@
 package peerstertest
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,11 +13,8 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-const (
-	// maxReportedLines (per node) and maxReportedNodes limit how much node output is logged when a test fails.
-	maxReportedLines, maxReportedNodes = 20, 20
-	reportTimeout                      = 10 * time.Second
-)
+// reportTimeout prevents a hung server from blocking the end of a failed test.
+const reportTimeout = 10 * time.Second
 
 // creationTimeout is long enough to start 20 processes on a busy machine.
 const creationTimeout = 2 * time.Minute
@@ -36,8 +31,8 @@ func Topology(name string, nodes int) peerster.NetworkOption {
 // The networks of a test process share one server, unless they have an external program, TLS, a custom strategy, a name,
 // a directory or server flags. The server is replaced if it fails or if a test changes its environment variables.
 //
-// The server's notes go to t.Log. If the test fails, StartNetwork logs each node's last output, the missing rumors and a
-// command that reproduces the run.
+// The server's notes go to t.Log. If the test fails, StartNetwork logs a timeline of faults, member changes and
+// messages, and a command that reproduces the run.
 //
 //	network := peerstertest.StartNetwork(t, peerster.WithTopology("line", 3), peerster.WithLoss(0.1))
 func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Network {
@@ -48,7 +43,6 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 		configured = c
 		c.MayShareServer = true
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
-		c.Request.MaxOutputLines = cmp.Or(c.Request.MaxOutputLines, maxReportedLines)
 		return run.complete(c.Request)
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), creationTimeout)
@@ -73,28 +67,11 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 func report(t testing.TB, network *peerster.Network, serverOutput func() string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
-	reportLines(ctx, t, network)
-	if explanation, err := network.Explain(ctx); err == nil && !explanation.Converged {
-		t.Logf("missing rumors:\n%s", explanation.Description)
-	} else if len(explanation.GetDeliveries()) > 0 {
-		t.Logf("undelivered private messages and downloads:\n%s", explanation.Description)
+	if response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name()}); err == nil {
+		t.Logf("%s", response.Text)
 	}
 	if output := serverOutput(); output != "" {
 		t.Logf("last output of the server:\n%s", output)
-	}
-}
-
-// reportLines logs the recent output of up to maxReportedNodes nodes, omitting routine lines such as Status packets.
-func reportLines(ctx context.Context, t testing.TB, network *peerster.Network) {
-	shown := 0
-	for node, err := range network.NodeStatuses(ctx) {
-		if shown++; err != nil || shown > maxReportedNodes {
-			return
-		}
-		request := &pb.ListOutputLinesRequest{Network: network.Name(), Node: node.Name, Limit: maxReportedLines, Notable: true}
-		if list, err := network.RPC.ListOutputLines(ctx, request); err == nil && len(list.Lines) > 0 {
-			t.Logf("last output of %s:\n%s", node.Name, strings.Join(list.Lines, "\n"))
-		}
 	}
 }
 

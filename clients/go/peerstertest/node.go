@@ -28,6 +28,9 @@ import (
 	"github.com/peerster/peerster/clients/go"
 )
 
+// maxReportedLines limits how much node output is logged when a test fails.
+const maxReportedLines = 20
+
 // StartNode calls [peerster.StartNode] and stops the node when the test ends. It calls t.Fatal if the node does not
 // start. Downloads go to a temporary directory. If the test fails, the node's last output is logged.
 //

@@ -36,7 +36,7 @@ func (f *failedTest) end() string {
 	return f.logged.String()
 }
 
-func TestFailedTestLogsOutputMissingRumorsAndSeed(t *testing.T) {
+func TestFailedTestLogsTimelineMissingRumorsAndSeed(t *testing.T) {
 	t.Parallel()
 	failed, ctx := &failedTest{TB: t}, context.Background()
 	network := peerstertest.StartNetwork(failed, peerster.WithTopology("line", 3), peerster.WithEngine(peerster.EngineEmulated), peerster.WithSeed(7))
@@ -46,11 +46,11 @@ func TestFailedTestLogsOutputMissingRumorsAndSeed(t *testing.T) {
 	if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := network.Advance(ctx, time.Minute); err != nil { // Produces many routine Status lines.
+	if _, err := network.Advance(ctx, time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	logged := failed.end()
-	for _, part := range []string{"last output of n1:\nCLIENT MESSAGE hello\n", "missing rumors:\nn3 is missing rumor 1 from n1", "seed 7; reproduce with: go test"} {
+	for _, part := range []string{"0.000 s  n1 sends hello  (missing at n3)\n", "not converged:\n  n3 is missing rumor 1 from n1", "seed 7; reproduce with: go test"} {
 		if !strings.Contains(logged, part) {
 			t.Errorf("log does not contain %q:\n%s", part, logged)
 		}

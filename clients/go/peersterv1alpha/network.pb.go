@@ -9308,6 +9308,98 @@ func (x *CoverageTime) GetTime() *durationpb.Duration {
 	return nil
 }
 
+// Request message for NetworkService.GetFailureReport.
+type GetFailureReportRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the network. Can be empty if the server has exactly one network.
+	Network       string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetFailureReportRequest) Reset() {
+	*x = GetFailureReportRequest{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetFailureReportRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetFailureReportRequest) ProtoMessage() {}
+
+func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
+func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+}
+
+func (x *GetFailureReportRequest) GetNetwork() string {
+	if x != nil {
+		return x.Network
+	}
+	return ""
+}
+
+// Response message for NetworkService.GetFailureReport.
+type GetFailureReportResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The report, as human-readable lines. The format may change.
+	Text          string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetFailureReportResponse) Reset() {
+	*x = GetFailureReportResponse{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetFailureReportResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetFailureReportResponse) ProtoMessage() {}
+
+func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
+func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+}
+
+func (x *GetFailureReportResponse) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // Request message for NetworkService.GetReplay.
 type GetReplayRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -9319,7 +9411,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9331,7 +9423,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9344,7 +9436,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -9368,7 +9460,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9380,7 +9472,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9393,7 +9485,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -9430,7 +9522,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9442,7 +9534,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9455,7 +9547,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -10119,7 +10211,11 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\rmissing_count\x18\x05 \x01(\x04R\fmissingCount\"Y\n" +
 	"\fCoverageTime\x12\x1a\n" +
 	"\bfraction\x18\x01 \x01(\x01R\bfraction\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\",\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"3\n" +
+	"\x17GetFailureReportRequest\x12\x18\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\".\n" +
+	"\x18GetFailureReportResponse\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\",\n" +
 	"\x10GetReplayRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\"_\n" +
 	"\x11GetReplayResponse\x120\n" +
@@ -10205,7 +10301,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
 	"\fOUTCOME_FAIL\x10\x02\x12\x13\n" +
-	"\x0fOUTCOME_INVALID\x10\x032\x95\x15\n" +
+	"\x0fOUTCOME_INVALID\x10\x032\x80\x16\n" +
 	"\x0eNetworkService\x12`\n" +
 	"\rCreateNetwork\x12&.peerster.v1alpha.CreateNetworkRequest\x1a'.peerster.v1alpha.CreateNetworkResponse\x12]\n" +
 	"\fListNetworks\x12%.peerster.v1alpha.ListNetworksRequest\x1a&.peerster.v1alpha.ListNetworksResponse\x12W\n" +
@@ -10242,7 +10338,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\bGetRumor\x12!.peerster.v1alpha.GetRumorRequest\x1a\".peerster.v1alpha.GetRumorResponse\x12f\n" +
 	"\x0fListOutputLines\x12(.peerster.v1alpha.ListOutputLinesRequest\x1a).peerster.v1alpha.ListOutputLinesResponse\x12T\n" +
 	"\tGetReport\x12\".peerster.v1alpha.GetReportRequest\x1a#.peerster.v1alpha.GetReportResponse\x12T\n" +
-	"\tGetReplay\x12\".peerster.v1alpha.GetReplayRequest\x1a#.peerster.v1alpha.GetReplayResponseB_\n" +
+	"\tGetReplay\x12\".peerster.v1alpha.GetReplayRequest\x1a#.peerster.v1alpha.GetReplayResponse\x12i\n" +
+	"\x10GetFailureReport\x12).peerster.v1alpha.GetFailureReportRequest\x1a*.peerster.v1alpha.GetFailureReportResponseB_\n" +
 	"\x14com.peerster.v1alphaB\fNetworkProtoP\x01Z7github.com/peerster/peerster/clients/go/peersterv1alphab\x06proto3"
 
 var (
@@ -10258,7 +10355,7 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 120)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 122)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -10382,59 +10479,61 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*NetworkReport)(nil),                 // 119: peerster.v1alpha.NetworkReport
 	(*MembershipReport)(nil),              // 120: peerster.v1alpha.MembershipReport
 	(*CoverageTime)(nil),                  // 121: peerster.v1alpha.CoverageTime
-	(*GetReplayRequest)(nil),              // 122: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 123: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 124: peerster.v1alpha.Replay
-	nil,                                   // 125: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 126: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 127: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 128: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 129: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 130: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 131: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 132: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 133: peerster.v1.VersionVectorEntry
-	(*peersterv1.NodeMessage)(nil),        // 134: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 135: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 136: peerster.v1.MemberChange
-	(peersterv1.EventKind)(0),             // 137: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 138: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 139: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 140: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 141: peerster.v1.MemberChangeReason
+	(*GetFailureReportRequest)(nil),       // 122: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 123: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 124: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 125: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 126: peerster.v1alpha.Replay
+	nil,                                   // 127: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 128: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 129: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 130: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 131: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 132: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 133: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 134: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 135: peerster.v1.VersionVectorEntry
+	(*peersterv1.NodeMessage)(nil),        // 136: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 137: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 138: peerster.v1.MemberChange
+	(peersterv1.EventKind)(0),             // 139: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 140: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 141: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 142: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 143: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	130, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	131, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	132, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	133, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
 	13,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
 	13,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
 	13,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	130, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	132, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
 	16,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
 	17,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
 	18,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	130, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	130, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	130, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	130, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	130, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	130, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	130, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	132, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	132, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	132, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	132, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	132, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	132, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	132, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
 	14,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
 	19,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
 	15,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
 	20,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
 	21,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
 	22,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	130, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	130, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	130, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	130, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	132, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	132, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	132, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	132, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
 	24,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	125, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	127, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
 	25,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
 	12,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
 	15,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
@@ -10442,19 +10541,19 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	27,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
 	28,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
 	26,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	126, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	128, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
 	29,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
 	25,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	127, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	129, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
 	31,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	128, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	130, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
 	10,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
 	10,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
 	10,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
 	11,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
 	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
 	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	132, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	134, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
 	23,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
 	11,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
 	12,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
@@ -10473,7 +10572,7 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	23,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
 	13,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 68: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	130, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	132, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
 	23,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
 	66,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
 	13,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
@@ -10486,48 +10585,48 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	12,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
 	65,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
 	68,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	130, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	130, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	130, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	132, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	132, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	132, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
 	13,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	133, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	135, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	85,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
 	73,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
 	74,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
 	75,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	130, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	130, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	130, // 93: peerster.v1alpha.PollEventLoopRequest.deadline:type_name -> google.protobuf.Duration
-	130, // 94: peerster.v1alpha.PollEventLoopResponse.time:type_name -> google.protobuf.Duration
+	132, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	132, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	132, // 93: peerster.v1alpha.PollEventLoopRequest.deadline:type_name -> google.protobuf.Duration
+	132, // 94: peerster.v1alpha.PollEventLoopResponse.time:type_name -> google.protobuf.Duration
 	80,  // 95: peerster.v1alpha.PollEventLoopResponse.event:type_name -> peerster.v1alpha.ApplicationEvent
 	7,   // 96: peerster.v1alpha.ApplicationEvent.lifecycle:type_name -> peerster.v1alpha.ApplicationLifecycle
-	134, // 97: peerster.v1alpha.ApplicationEvent.message:type_name -> peerster.v1.NodeMessage
-	135, // 98: peerster.v1alpha.ApplicationEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	136, // 99: peerster.v1alpha.ApplicationEvent.member_change:type_name -> peerster.v1.MemberChange
-	130, // 100: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	130, // 101: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	133, // 102: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	136, // 97: peerster.v1alpha.ApplicationEvent.message:type_name -> peerster.v1.NodeMessage
+	137, // 98: peerster.v1alpha.ApplicationEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	138, // 99: peerster.v1alpha.ApplicationEvent.member_change:type_name -> peerster.v1.MemberChange
+	132, // 100: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	132, // 101: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	135, // 102: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	4,   // 103: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	137, // 104: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	139, // 104: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
 	85,  // 105: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	130, // 106: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	138, // 107: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	132, // 106: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	140, // 107: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
 	88,  // 108: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
 	96,  // 109: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
 	89,  // 110: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	130, // 111: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	132, // 111: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
 	91,  // 112: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
 	92,  // 113: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
 	3,   // 114: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
 	93,  // 115: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
 	94,  // 116: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	139, // 117: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	141, // 117: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
 	90,  // 118: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	140, // 119: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	141, // 120: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	130, // 121: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	130, // 122: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	130, // 123: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	142, // 119: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	143, // 120: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	132, // 121: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	132, // 122: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	132, // 123: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
 	95,  // 124: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
 	97,  // 125: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
 	99,  // 126: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
@@ -10539,35 +10638,35 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	104, // 132: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
 	6,   // 133: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
 	12,  // 134: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	130, // 135: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	130, // 136: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	132, // 135: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	132, // 136: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
 	105, // 137: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
 	105, // 138: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
 	110, // 139: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	130, // 140: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	130, // 141: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	132, // 140: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	132, // 141: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
 	119, // 142: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
 	115, // 143: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
 	9,   // 144: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
 	116, // 145: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	129, // 146: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	130, // 147: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	131, // 146: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	132, // 147: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
 	118, // 148: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
 	117, // 149: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	130, // 150: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	130, // 151: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	132, // 150: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	132, // 151: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
 	0,   // 152: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	130, // 153: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	132, // 153: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
 	121, // 154: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
 	95,  // 155: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	130, // 156: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	132, // 156: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
 	120, // 157: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	130, // 158: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	130, // 159: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	124, // 160: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	132, // 158: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	132, // 159: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	126, // 160: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
 	30,  // 161: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
 	68,  // 162: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	130, // 163: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	132, // 163: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
 	30,  // 164: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
 	33,  // 165: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
 	35,  // 166: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
@@ -10597,39 +10696,41 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	108, // 190: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
 	111, // 191: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
 	113, // 192: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	122, // 193: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	32,  // 194: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	34,  // 195: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	36,  // 196: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	38,  // 197: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	40,  // 198: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	42,  // 199: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	44,  // 200: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	46,  // 201: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	48,  // 202: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	50,  // 203: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	52,  // 204: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	54,  // 205: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	56,  // 206: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	58,  // 207: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	60,  // 208: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	62,  // 209: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	64,  // 210: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	70,  // 211: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	72,  // 212: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	77,  // 213: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	79,  // 214: peerster.v1alpha.NetworkService.PollEventLoop:output_type -> peerster.v1alpha.PollEventLoopResponse
-	82,  // 215: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	84,  // 216: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	87,  // 217: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	102, // 218: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	107, // 219: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	109, // 220: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	112, // 221: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	114, // 222: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	123, // 223: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	194, // [194:224] is the sub-list for method output_type
-	164, // [164:194] is the sub-list for method input_type
+	124, // 193: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	122, // 194: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	32,  // 195: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	34,  // 196: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	36,  // 197: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	38,  // 198: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	40,  // 199: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	42,  // 200: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	44,  // 201: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	46,  // 202: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	48,  // 203: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	50,  // 204: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	52,  // 205: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	54,  // 206: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	56,  // 207: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	58,  // 208: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	60,  // 209: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	62,  // 210: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	64,  // 211: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	70,  // 212: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	72,  // 213: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	77,  // 214: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	79,  // 215: peerster.v1alpha.NetworkService.PollEventLoop:output_type -> peerster.v1alpha.PollEventLoopResponse
+	82,  // 216: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	84,  // 217: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	87,  // 218: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	102, // 219: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	107, // 220: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	109, // 221: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	112, // 222: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	114, // 223: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	125, // 224: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	123, // 225: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	195, // [195:226] is the sub-list for method output_type
+	164, // [164:195] is the sub-list for method input_type
 	164, // [164:164] is the sub-list for extension type_name
 	164, // [164:164] is the sub-list for extension extendee
 	0,   // [0:164] is the sub-list for field type_name
@@ -10717,7 +10818,7 @@ func file_peerster_v1alpha_network_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   120,
+			NumMessages:   122,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

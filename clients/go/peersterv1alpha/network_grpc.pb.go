@@ -50,36 +50,37 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	NetworkService_CreateNetwork_FullMethodName   = "/peerster.v1alpha.NetworkService/CreateNetwork"
-	NetworkService_ListNetworks_FullMethodName    = "/peerster.v1alpha.NetworkService/ListNetworks"
-	NetworkService_GetNetwork_FullMethodName      = "/peerster.v1alpha.NetworkService/GetNetwork"
-	NetworkService_DeleteNetwork_FullMethodName   = "/peerster.v1alpha.NetworkService/DeleteNetwork"
-	NetworkService_ListNodes_FullMethodName       = "/peerster.v1alpha.NetworkService/ListNodes"
-	NetworkService_ListLinks_FullMethodName       = "/peerster.v1alpha.NetworkService/ListLinks"
-	NetworkService_AddNodes_FullMethodName        = "/peerster.v1alpha.NetworkService/AddNodes"
-	NetworkService_RemoveNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/RemoveNodes"
-	NetworkService_CrashNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/CrashNodes"
-	NetworkService_RestartNodes_FullMethodName    = "/peerster.v1alpha.NetworkService/RestartNodes"
-	NetworkService_PauseNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/PauseNodes"
-	NetworkService_ResumeNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/ResumeNodes"
-	NetworkService_AddLinks_FullMethodName        = "/peerster.v1alpha.NetworkService/AddLinks"
-	NetworkService_RemoveLinks_FullMethodName     = "/peerster.v1alpha.NetworkService/RemoveLinks"
-	NetworkService_AddFaults_FullMethodName       = "/peerster.v1alpha.NetworkService/AddFaults"
-	NetworkService_HealFaults_FullMethodName      = "/peerster.v1alpha.NetworkService/HealFaults"
-	NetworkService_ListFaults_FullMethodName      = "/peerster.v1alpha.NetworkService/ListFaults"
-	NetworkService_RunTimeline_FullMethodName     = "/peerster.v1alpha.NetworkService/RunTimeline"
-	NetworkService_Advance_FullMethodName         = "/peerster.v1alpha.NetworkService/Advance"
-	NetworkService_RunUntil_FullMethodName        = "/peerster.v1alpha.NetworkService/RunUntil"
-	NetworkService_PollEventLoop_FullMethodName   = "/peerster.v1alpha.NetworkService/PollEventLoop"
-	NetworkService_SetSpeed_FullMethodName        = "/peerster.v1alpha.NetworkService/SetSpeed"
-	NetworkService_AwaitConverged_FullMethodName  = "/peerster.v1alpha.NetworkService/AwaitConverged"
-	NetworkService_WatchNetwork_FullMethodName    = "/peerster.v1alpha.NetworkService/WatchNetwork"
-	NetworkService_Explain_FullMethodName         = "/peerster.v1alpha.NetworkService/Explain"
-	NetworkService_ListRumors_FullMethodName      = "/peerster.v1alpha.NetworkService/ListRumors"
-	NetworkService_GetRumor_FullMethodName        = "/peerster.v1alpha.NetworkService/GetRumor"
-	NetworkService_ListOutputLines_FullMethodName = "/peerster.v1alpha.NetworkService/ListOutputLines"
-	NetworkService_GetReport_FullMethodName       = "/peerster.v1alpha.NetworkService/GetReport"
-	NetworkService_GetReplay_FullMethodName       = "/peerster.v1alpha.NetworkService/GetReplay"
+	NetworkService_CreateNetwork_FullMethodName    = "/peerster.v1alpha.NetworkService/CreateNetwork"
+	NetworkService_ListNetworks_FullMethodName     = "/peerster.v1alpha.NetworkService/ListNetworks"
+	NetworkService_GetNetwork_FullMethodName       = "/peerster.v1alpha.NetworkService/GetNetwork"
+	NetworkService_DeleteNetwork_FullMethodName    = "/peerster.v1alpha.NetworkService/DeleteNetwork"
+	NetworkService_ListNodes_FullMethodName        = "/peerster.v1alpha.NetworkService/ListNodes"
+	NetworkService_ListLinks_FullMethodName        = "/peerster.v1alpha.NetworkService/ListLinks"
+	NetworkService_AddNodes_FullMethodName         = "/peerster.v1alpha.NetworkService/AddNodes"
+	NetworkService_RemoveNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/RemoveNodes"
+	NetworkService_CrashNodes_FullMethodName       = "/peerster.v1alpha.NetworkService/CrashNodes"
+	NetworkService_RestartNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/RestartNodes"
+	NetworkService_PauseNodes_FullMethodName       = "/peerster.v1alpha.NetworkService/PauseNodes"
+	NetworkService_ResumeNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/ResumeNodes"
+	NetworkService_AddLinks_FullMethodName         = "/peerster.v1alpha.NetworkService/AddLinks"
+	NetworkService_RemoveLinks_FullMethodName      = "/peerster.v1alpha.NetworkService/RemoveLinks"
+	NetworkService_AddFaults_FullMethodName        = "/peerster.v1alpha.NetworkService/AddFaults"
+	NetworkService_HealFaults_FullMethodName       = "/peerster.v1alpha.NetworkService/HealFaults"
+	NetworkService_ListFaults_FullMethodName       = "/peerster.v1alpha.NetworkService/ListFaults"
+	NetworkService_RunTimeline_FullMethodName      = "/peerster.v1alpha.NetworkService/RunTimeline"
+	NetworkService_Advance_FullMethodName          = "/peerster.v1alpha.NetworkService/Advance"
+	NetworkService_RunUntil_FullMethodName         = "/peerster.v1alpha.NetworkService/RunUntil"
+	NetworkService_PollEventLoop_FullMethodName    = "/peerster.v1alpha.NetworkService/PollEventLoop"
+	NetworkService_SetSpeed_FullMethodName         = "/peerster.v1alpha.NetworkService/SetSpeed"
+	NetworkService_AwaitConverged_FullMethodName   = "/peerster.v1alpha.NetworkService/AwaitConverged"
+	NetworkService_WatchNetwork_FullMethodName     = "/peerster.v1alpha.NetworkService/WatchNetwork"
+	NetworkService_Explain_FullMethodName          = "/peerster.v1alpha.NetworkService/Explain"
+	NetworkService_ListRumors_FullMethodName       = "/peerster.v1alpha.NetworkService/ListRumors"
+	NetworkService_GetRumor_FullMethodName         = "/peerster.v1alpha.NetworkService/GetRumor"
+	NetworkService_ListOutputLines_FullMethodName  = "/peerster.v1alpha.NetworkService/ListOutputLines"
+	NetworkService_GetReport_FullMethodName        = "/peerster.v1alpha.NetworkService/GetReport"
+	NetworkService_GetReplay_FullMethodName        = "/peerster.v1alpha.NetworkService/GetReplay"
+	NetworkService_GetFailureReport_FullMethodName = "/peerster.v1alpha.NetworkService/GetFailureReport"
 )
 
 // NetworkServiceClient is the client API for NetworkService service.
@@ -306,6 +307,10 @@ type NetworkServiceClient interface {
 	//   - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
 	//     10,000 commands.
 	GetReplay(ctx context.Context, in *GetReplayRequest, opts ...grpc.CallOption) (*GetReplayResponse, error)
+	// Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+	// and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+	// the last output of external programs and crashed processes. The call does not affect the run.
+	GetFailureReport(ctx context.Context, in *GetFailureReportRequest, opts ...grpc.CallOption) (*GetFailureReportResponse, error)
 }
 
 type networkServiceClient struct {
@@ -625,6 +630,16 @@ func (c *networkServiceClient) GetReplay(ctx context.Context, in *GetReplayReque
 	return out, nil
 }
 
+func (c *networkServiceClient) GetFailureReport(ctx context.Context, in *GetFailureReportRequest, opts ...grpc.CallOption) (*GetFailureReportResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetFailureReportResponse)
+	err := c.cc.Invoke(ctx, NetworkService_GetFailureReport_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // NetworkServiceServer is the server API for NetworkService service.
 // All implementations must embed UnimplementedNetworkServiceServer
 // for forward compatibility.
@@ -849,6 +864,10 @@ type NetworkServiceServer interface {
 	//   - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
 	//     10,000 commands.
 	GetReplay(context.Context, *GetReplayRequest) (*GetReplayResponse, error)
+	// Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+	// and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+	// the last output of external programs and crashed processes. The call does not affect the run.
+	GetFailureReport(context.Context, *GetFailureReportRequest) (*GetFailureReportResponse, error)
 	mustEmbedUnimplementedNetworkServiceServer()
 }
 
@@ -948,6 +967,9 @@ func (UnimplementedNetworkServiceServer) GetReport(context.Context, *GetReportRe
 }
 func (UnimplementedNetworkServiceServer) GetReplay(context.Context, *GetReplayRequest) (*GetReplayResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetReplay not implemented")
+}
+func (UnimplementedNetworkServiceServer) GetFailureReport(context.Context, *GetFailureReportRequest) (*GetFailureReportResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetFailureReport not implemented")
 }
 func (UnimplementedNetworkServiceServer) mustEmbedUnimplementedNetworkServiceServer() {}
 func (UnimplementedNetworkServiceServer) testEmbeddedByValue()                        {}
@@ -1503,6 +1525,24 @@ func _NetworkService_GetReplay_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NetworkService_GetFailureReport_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetFailureReportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServiceServer).GetFailureReport(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NetworkService_GetFailureReport_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServiceServer).GetFailureReport(ctx, req.(*GetFailureReportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // NetworkService_ServiceDesc is the grpc.ServiceDesc for NetworkService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1625,6 +1665,10 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetReplay",
 			Handler:    _NetworkService_GetReplay_Handler,
+		},
+		{
+			MethodName: "GetFailureReport",
+			Handler:    _NetworkService_GetFailureReport_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -38,7 +38,7 @@ def test_failed_test_reports_node_output_and_stops_its_nodes(pytester: pytest.Py
     result.assert_outcomes(failed=1, passed=1)
 
 
-def test_failed_test_reports_network_output_missing_rumors_and_rerun_command(pytester: pytest.Pytester) -> None:
+def test_failed_test_reports_timeline_missing_rumors_and_rerun_command(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
             network = peerster_network("line", nodes=3)
@@ -50,17 +50,17 @@ def test_failed_test_reports_network_output_missing_rumors_and_rerun_command(pyt
     result = pytester.runpytest_inprocess("--peerster-seed", "7", "--peerster-engine", "local")
     result.stdout.fnmatch_lines(
         [
-            "*peerster network test-1 (seed 7), recent output of n1*",
-            "CLIENT MESSAGE hello",
-            "*recent output of n2*",
-            "RUMOR origin n1 from n1 ID 1 contents hello",
-            "*missing rumors*",
-            "n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)",
+            "*peerster network test-1 (seed 7)*",
+            "* s  fault linkFailure-1: partition between n3 and *",
+            "* s  n1 sends hello  (*missing at n3)",
+            "* s  test failed; still active: partition *",
+            "not converged:",
+            "  n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)",
             "pytest *::test_that_fails --peerster-engine local --peerster-seed 7 *",
         ]
     )
     result.stdout.no_fnmatch_line("STATUS from *")  # Routine lines are filtered out.
-    result.stdout.no_fnmatch_line("*recent output of n3*")
+    result.stdout.no_fnmatch_line("*output of n*")
     result.assert_outcomes(failed=1)
 
 
@@ -201,7 +201,7 @@ def test_asyncio_fixtures_start_report_and_stop_nodes_and_networks(pytester: pyt
                 peerster.Network.open(network.address, network.name)
     """)
     result = pytester.runpytest_inprocess()
-    for line in ["CLIENT MESSAGE from a node", "*recent output of n1*", "CLIENT MESSAGE from a network"]:
+    for line in ["CLIENT MESSAGE from a node", "* n1 sends from a network"]:
         result.stdout.fnmatch_lines([line])  # The order of the sections depends on startup timing.
     result.assert_outcomes(failed=1, passed=1)
 

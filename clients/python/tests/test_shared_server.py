@@ -159,7 +159,7 @@ def test_network_of_a_module_fixture_lives_as_long_as_the_fixture(pytester: pyte
     )
     result = pytester.runpytest_inprocess()
     result.assert_outcomes(passed=2, failed=1)
-    result.stdout.fnmatch_lines(["CLIENT MESSAGE from the first test"])
+    result.stdout.fnmatch_lines(["* sends from the first test*"])
 
 
 @pytest.mark.slow
@@ -178,4 +178,4 @@ def test_hypothesis_frees_each_network_and_reports_the_minimal_example(pytester:
     """)
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=1)
-    assert [line for line in result.outlines if line.startswith("CLIENT MESSAGE")] == ["CLIENT MESSAGE 7"]
+    assert [line.split()[4] for line in result.outlines if " s  n1 sends " in line] == ["7"]

@@ -70,6 +70,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     ListOutputLines: 'read',
     GetReport: 'read',
     GetReplay: 'read',
+    GetFailureReport: 'read',
   },
   'peerster.v1alpha.AttachmentService': {
     Attach: 'admin',

@@ -1,6 +1,7 @@
 // Observer interfaces that all engines support. `NetworkObserver` receives node events, state changes and datagram
 // summaries. `DatagramObserver` receives raw datagrams, and `PacketObserver` receives decoded packets. Engines produce
 // only the notifications that an observer has asked for.
+import type { Content } from '../../core/protocol/content.js';
 import { type DropReason, EVENT_KINDS, type EventKind, type NodeEvent } from '../../core/protocol/events.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
@@ -38,9 +39,9 @@ export interface NetworkObserver {
   ): void;
   /**
    * Called when a node accepts a rumor. `from` is the sending node, -1 at the origin, or -2 if the sender of an
-   * external node's message is unknown.
+   * external node's message is unknown. `content` is always set at the origin, and may be omitted at other nodes.
    */
-  onAccepted?(at: number, node: number, origin: string, id: number, from: number): void;
+  onAccepted?(at: number, node: number, origin: string, id: number, from: number, content?: Content): void;
   /**
    * Called when a node reports a gap, in order with `onAccepted`. Also called after a restart for the rumors that the
    * node's log no longer contains.
@@ -123,8 +124,8 @@ export class NetworkObservers {
     this.notifyListeners();
   }
 
-  onAccepted(at: number, node: number, origin: string, id: number, from: number): void {
-    for (const observer of this.observers) observer.onAccepted?.(at, node, origin, id, from);
+  onAccepted(at: number, node: number, origin: string, id: number, from: number, content?: Content): void {
+    for (const observer of this.observers) observer.onAccepted?.(at, node, origin, id, from, content);
     this.notifyListeners();
   }
 

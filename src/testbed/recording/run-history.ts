@@ -138,9 +138,8 @@ export class HistoryRecorder {
     const active = this.faults.list().find((each) => each.id === id);
     if (active === undefined) return;
     const { fault, on } = active;
-    const isPartition = fault.kind === 'linkFailure' && (on.links === 'across' || on.links === 'oneWayAcross');
     const subject = fault.kind === 'linkFailure' ? describeLinks(on) : describeLinkFault(active);
-    this.add({ kind: isPartition ? 'partition' : fault.kind, subject, start: at, end: undefined }, id);
+    this.add({ kind: isPartition(active) ? 'partition' : fault.kind, subject, start: at, end: undefined }, id);
   }
 
   private onNodeChange(at: number, node: number, change: NodeStateChange): void {
@@ -193,6 +192,10 @@ export class HistoryRecorder {
   }
 }
 
-function describeLinkFault({ fault, on }: ActiveFault): string {
+export function isPartition({ fault, on }: ActiveFault): boolean {
+  return fault.kind === 'linkFailure' && (on.links === 'across' || on.links === 'oneWayAcross');
+}
+
+export function describeLinkFault({ fault, on }: ActiveFault): string {
   return `${describeFault(fault)} ${describeLinks(on)}`;
 }

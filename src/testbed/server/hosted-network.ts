@@ -34,6 +34,7 @@ import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
 import { EventLoops } from './event-loops.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
+import { TimelineRecorder } from './failure-report/timeline-recorder.js';
 import { LatestOrigins } from './latest-origins.js';
 import { LinkedNodeRoute } from './linked-node-route.js';
 import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
@@ -81,6 +82,9 @@ export class HostedNetwork {
   readonly crashTimes = new Map<number, number>();
   /** Indexes of the nodes that have received a Shutdown call and have not stopped yet. */
   readonly stoppingNodes = new Set<number>();
+  /** Milliseconds by which each application's clock is ahead, by node name. Empty unless clocks are skewed. */
+  readonly clockOffsets = new Map<string, number>();
+  readonly timeline: TimelineRecorder;
   readonly lines: OutputLineStore;
   readonly tracer: UnicastTracer;
   readonly programs: ProgramPolicy;
@@ -118,6 +122,7 @@ export class HostedNetwork {
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
+    this.timeline = new TimelineRecorder(engine, faults);
     this.latestOrigins = new LatestOrigins(engine);
     engine.observe({
       onNodeChange: (at, node, change) => {

@@ -42,6 +42,7 @@ import {
   withinBudget,
 } from './admission.js';
 import { checkAllNodesMethod } from './all-nodes.js';
+import { getFailureReport } from './failure-report/report.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { withLastingPolls } from './long-polls.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
@@ -142,6 +143,7 @@ function queryMethods(networks: NetworkRegistry, find: FindNetwork) {
     getRumor: (request, call) => getRumor(find(request), request, call),
     listOutputLines: (request, call) => listOutputLines(find(request), request, call),
     getReport: (request, call) => getReport(find(request), request, call),
+    getFailureReport: (request, call) => getFailureReport(find(request), request, call),
     getReplay: (request, call) => getReplay(find(request), request, call),
   } satisfies Partial<Methods>;
 }

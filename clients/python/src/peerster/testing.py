@@ -22,6 +22,7 @@ from peerster.errors import PeersterError
 from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.v1.node_pb2 import GetNodeRequest
+from peerster.v1alpha.network_pb2 import GetFailureReportRequest
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -75,11 +76,8 @@ class StartAioNetwork(Protocol):
     async def __call__(self, topology: Topology | None = None, **options: Unpack[NetworkKeywords]) -> aio.Network: ...
 
 
-MAX_REPORT_LINES = 30
-"""Maximum number of output lines per node in a failure report."""
-
+_MAX_OUTPUT_LINES = 30
 _FLUSH_TIMEOUT_SECONDS = 2.0
-_MAX_REPORT_NODES = 20
 
 _ROUTINE_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b")
 """Matches the lines that a node prints for every packet, even when idle. For networks, the server filters them."""
@@ -92,8 +90,8 @@ def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
         target: A node or a network that the test used.
 
     Returns:
-        Report sections as (heading, text) pairs: the recent output of each node and, for a network that has not
-        converged, the missing rumors. If the target is unreachable, a section describes the error.
+        Report sections as (heading, text) pairs: the recent output of a node, or a network's timeline of faults,
+        member changes and messages. If the target is unreachable, a section describes the error.
     """
     try:
         if isinstance(target, Network):
@@ -109,30 +107,11 @@ def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
 
 def _process_sections(target: Node | Network, name: str) -> list[tuple[str, str]]:
     output = [] if target.process is None else target.process.output
-    lines = [line for line in output if not _ROUTINE_LINE.match(line)][-MAX_REPORT_LINES:]
+    lines = [line for line in output if not _ROUTINE_LINE.match(line)][-_MAX_OUTPUT_LINES:]
     return [(f"peerster {name}, recent output", "\n".join(lines))] if lines else []
 
 
 def _network_sections(network: Network) -> list[tuple[str, str]]:
-    info = network.info()
-    title = f"peerster network {network.name} (seed {info.seed})"
-    sections = _process_sections(network, network.address)
-    shown = info.nodes[:_MAX_REPORT_NODES]
-    for node in shown:
-        if output := _node_output(network, node.name):
-            sections.append((f"{title}, recent output of {node.name}", output))
-    if (omitted := info.node_count - len(shown)) > 0:
-        sections.append((f"{title}, recent output", f"omitted the output of {omitted} more nodes"))
-    explanation = network.explain()
-    if not explanation.converged:
-        sections.append((f"{title}, missing rumors", explanation.description))
-    elif explanation.deliveries:
-        sections.append((f"{title}, undelivered private messages and downloads", explanation.description))
-    return sections
-
-
-def _node_output(network: Network, name: str) -> str:
-    try:
-        return "\n".join(network.output(name, MAX_REPORT_LINES, notable=True))
-    except PeersterError as error:
-        return error.message
+    report = network._call(network.rpc.GetFailureReport, GetFailureReportRequest(network=network.name))
+    title = f"peerster network {network.name} (seed {network.seed})"
+    return [*_process_sections(network, network.address), (title, report.text)]

@@ -1,8 +1,8 @@
 """pytest plugin that provides Peerster nodes and networks as fixtures (docs/guides/test-suites.md).
 
 The fixtures are session-scoped factories, so tests and fixtures of every scope can use them. A node or network stops
-together with the test, fixture or Hypothesis example that started it. The report of a failed test includes the recent
-output of each node, the missing rumors, and a command that reproduces the run.
+together with the test, fixture or Hypothesis example that started it. The report of a failed test includes a timeline
+of each network, the recent output of each standalone node, and a command that reproduces the run.
 
 pytest loads this module in every project in which the package is installed, so the client and gRPC are imported only
 when a fixture is used.

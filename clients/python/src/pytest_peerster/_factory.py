@@ -17,7 +17,6 @@ from peerster import Network, Node, PeersterError, aio
 from peerster._creation import Topology, build_create_request, server_command, server_flags
 from peerster._credentials import Directory
 from peerster.sync._start import start_program
-from peerster.testing import MAX_REPORT_LINES
 from pytest_peerster._options import Options
 from pytest_peerster._owners import Owner, Owners
 from pytest_peerster._runs import run_seed
@@ -84,7 +83,6 @@ class Factory:
         program_path: str | None = None,
         **options: Any,
     ) -> Network:
-        options.setdefault("max_output_lines", MAX_REPORT_LINES)
         if options.get("engine") is None and options.get("external") is None:
             options["engine"] = self._options.engine
         request = build_create_request(topology, **options)

@@ -4,8 +4,7 @@ import type { Node } from '../node.js';
 import type { Program } from './program.js';
 
 /** Maximum number of output lines shown for each node. */
-export const MAX_LINES_SHOWN = 20;
-const MAX_NODES_SHOWN = 20;
+const MAX_LINES_SHOWN = 20;
 /** Prevents a hung server from blocking the end of a failed test. */
 const TIMEOUT_MS = 10_000;
 /**
@@ -19,7 +18,7 @@ const STARTUP_LINE = /^\S+ info \[.*\] node started /;
  * Returns diagnostics for a failed test. The fixtures of `peerster/vitest` call this function automatically.
  *
  * @param subject - A network that is still running, or a node from `startNode`.
- * @returns The recent output of each node. For a network, also the missing rumors and the engine and seed.
+ * @returns The recent output of a node, or a network's timeline followed by its engine and seed.
  * @throws {PeersterError} If the node or the server is down or does not respond within 10 seconds.
  */
 export async function describeFailure(subject: Network | (Node & { readonly program: Program })): Promise<string> {
@@ -31,20 +30,12 @@ export async function describeFailure(subject: Network | (Node & { readonly prog
 
 async function describeNetwork(network: Network): Promise<string> {
   const options = { signal: AbortSignal.timeout(TIMEOUT_MS) };
-  const { network: summary, nodes } = await network.info(options);
-  const parts: string[] = [];
-  for (const { name } of nodes.slice(0, MAX_NODES_SHOWN)) {
-    // The call fails if the network does not retain output.
-    const lines = await network.output(name, MAX_LINES_SHOWN, { notable: true, ...options }).catch(() => []);
-    parts.push(...formatOutput(name, lines));
-  }
-  const { converged, description, deliveries } = await network.explain(undefined, options);
-  const heading = converged ? 'undelivered private messages and downloads:' : 'missing rumors:';
-  if (!converged || deliveries.length > 0) parts.push(heading, `  ${description.replaceAll('\n', '\n  ')}`);
+  const { text } = await network.rpc.getFailureReport({ network: network.name }, options);
+  const { network: summary } = await network.info(options);
   const engine = networkEngineToJSON(summary?.engine ?? NetworkEngine.NETWORK_ENGINE_UNSPECIFIED)
     .replace('NETWORK_ENGINE_', '')
     .toLowerCase();
-  return [...parts, `to reproduce, create the network with { engine: '${engine}', seed: ${summary?.seed} }`].join('\n');
+  return `${text}\nto reproduce, create the network with { engine: '${engine}', seed: ${summary?.seed} }`;
 }
 
 function formatOutput(name: string, lines: readonly string[]): readonly string[] {

@@ -13,7 +13,6 @@ import { isCustomStrategy, type NetworkOptions, type StrategyNameOrPath, toCreat
 import { Node, type NodeOrAddress } from '../node.js';
 import type { CallOptions } from '../options.js';
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
-import { MAX_LINES_SHOWN } from './describe-failure.js';
 import { makeDirectory, Program, type ReadyLine } from './program.js';
 
 const RECONNECT_INTERVAL_MS = 20;
@@ -164,8 +163,8 @@ async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): P
 }
 
 /**
- * Starts a network server and creates one network on it. The network retains the output lines that `describeFailure`
- * shows. If `external` is set, the server builds and runs that program on this machine.
+ * Starts a network server and creates one network on it.
+ * If `external` is set, the server builds and runs that program on this machine.
  *
  * @throws {PeersterError} `NOT_STARTED` if the server does not start, or the errors of `Network.open`.
  * @example
@@ -202,7 +201,7 @@ export function toStartRequest({
   directory: _directory,
   ...network
 }: StartNetworkOptions): ReturnType<typeof toCreateRequest> {
-  return { ...toCreateRequest({ maxOutputLines: MAX_LINES_SHOWN, ...network }), name };
+  return { ...toCreateRequest(network), name };
 }
 
 /** Returns the flags that the network requires of its server. */

@@ -2589,6 +2589,18 @@ export interface CoverageTime {
   time: Duration | undefined;
 }
 
+/** Request message for NetworkService.GetFailureReport. */
+export interface GetFailureReportRequest {
+  /** The name of the network. Can be empty if the server has exactly one network. */
+  network: string;
+}
+
+/** Response message for NetworkService.GetFailureReport. */
+export interface GetFailureReportResponse {
+  /** The report, as human-readable lines. The format may change. */
+  text: string;
+}
+
 /** Request message for NetworkService.GetReplay. */
 export interface GetReplayRequest {
   /** The name of the network. Can be empty if the server has exactly one network. */
@@ -17031,6 +17043,140 @@ export const CoverageTime: MessageFns<CoverageTime> = {
   },
 };
 
+function createBaseGetFailureReportRequest(): GetFailureReportRequest {
+  return { network: "" };
+}
+
+export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
+  encode(message: GetFailureReportRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.network !== "") {
+      writer.uint32(10).string(message.network);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetFailureReportRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetFailureReportRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.network = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetFailureReportRequest {
+    return { network: isSet(object.network) ? globalThis.String(object.network) : "" };
+  },
+
+  toJSON(message: GetFailureReportRequest): unknown {
+    const obj: any = {};
+    if (message.network !== "") {
+      obj.network = message.network;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<GetFailureReportRequest>): GetFailureReportRequest {
+    return GetFailureReportRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetFailureReportRequest>): GetFailureReportRequest {
+    const message = createBaseGetFailureReportRequest();
+    message.network = object.network ?? "";
+    return message;
+  },
+};
+
+function createBaseGetFailureReportResponse(): GetFailureReportResponse {
+  return { text: "" };
+}
+
+export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
+  encode(message: GetFailureReportResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.text !== "") {
+      writer.uint32(10).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetFailureReportResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetFailureReportResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): GetFailureReportResponse {
+    return { text: isSet(object.text) ? globalThis.String(object.text) : "" };
+  },
+
+  toJSON(message: GetFailureReportResponse): unknown {
+    const obj: any = {};
+    if (message.text !== "") {
+      obj.text = message.text;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<GetFailureReportResponse>): GetFailureReportResponse {
+    return GetFailureReportResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetFailureReportResponse>): GetFailureReportResponse {
+    const message = createBaseGetFailureReportResponse();
+    message.text = object.text ?? "";
+    return message;
+  },
+};
+
 function createBaseGetReplayRequest(): GetReplayRequest {
   return { network: "" };
 }
@@ -17794,6 +17940,19 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /**
+     * Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+     * and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+     * the last output of external programs and crashed processes. The call does not affect the run.
+     */
+    getFailureReport: {
+      name: "GetFailureReport",
+      requestType: GetFailureReportRequest as typeof GetFailureReportRequest,
+      requestStream: false,
+      responseType: GetFailureReportResponse as typeof GetFailureReportResponse,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -18118,6 +18277,15 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *   10,000 commands.
    */
   getReplay(request: GetReplayRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetReplayResponse>>;
+  /**
+   * Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+   * and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+   * the last output of external programs and crashed processes. The call does not affect the run.
+   */
+  getFailureReport(
+    request: GetFailureReportRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<GetFailureReportResponse>>;
 }
 
 export interface NetworkServiceClient<CallOptionsExt = {}> {
@@ -18441,6 +18609,15 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *   10,000 commands.
    */
   getReplay(request: DeepPartial<GetReplayRequest>, options?: CallOptions & CallOptionsExt): Promise<GetReplayResponse>;
+  /**
+   * Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+   * and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+   * the last output of external programs and crashed processes. The call does not affect the run.
+   */
+  getFailureReport(
+    request: DeepPartial<GetFailureReportRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<GetFailureReportResponse>;
 }
 
 function bytesFromBase64(b64: string): Uint8Array {

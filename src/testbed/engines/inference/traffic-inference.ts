@@ -140,7 +140,7 @@ export class TrafficInference implements PacketObserver {
     const { origin, id } = rumor;
     record.accept(origin, id, textOf(rumor), from < 0 ? undefined : this.links.addressOf(from, node), at);
     record.notify();
-    this.observers.onAccepted(at, node, origin, id, from);
+    this.observers.onAccepted(at, node, origin, id, from, rumor.content);
   }
 
   /** Passes a delivered datagram to the receiver's state if the receiver is a self-reporting node. */

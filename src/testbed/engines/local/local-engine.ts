@@ -207,9 +207,10 @@ class LocalInstance implements NodeInstance {
       const entry = log.at(Math.max(this.position, log.oldest));
       const { kind, origin, id, firstId } = summarize(entry);
       this.position = Math.max(this.position, log.oldest) + 1;
+      const content = entry.kind === 'message' ? entry.message.content : undefined;
       if (kind === 'gap') this.init.onSkipped(origin, firstId, id);
       else if (kind !== 'private')
-        this.init.onAccepted(origin, id, entry.receivedFrom, this.init.time.fromMonotonic(entry.at));
+        this.init.onAccepted(origin, id, entry.receivedFrom, this.init.time.fromMonotonic(entry.at), content);
     }
   }
 

@@ -222,7 +222,8 @@ const END_REASONS = new Map(
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 
-const contentOf = (event: TraceEvent): Content => createContent(event.data ?? event.text, pickAttributes(event));
+const contentOf = (source: TraceEvent | NodeMessage): Content =>
+  createContent(source.data ?? source.text, pickAttributes(source));
 
 /** Rebuilds the rumor of an event, without its cluster fields, which events do not carry. */
 function rumorOf(event: TraceEvent): Rumor {
@@ -390,8 +391,16 @@ class VectorMirror {
     if (kind === MessageKind.MESSAGE_KIND_PRIVATE) return;
     if (id > 0) this.advance(origin, id + 1);
     const via = receivedFrom === '' ? undefined : parseAddress(receivedFrom, 'peer');
+    const content = via === undefined ? contentOf(message) : undefined;
     if (gap !== undefined) this.init.onSkipped(origin, gap.firstId, gap.lastId);
-    else this.init.onAccepted(origin, id, via, this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()));
+    else
+      this.init.onAccepted(
+        origin,
+        id,
+        via,
+        this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()),
+        content,
+      );
     this.log.emit('read');
   }
 

@@ -2,6 +2,7 @@
 //
 // A subclass receives a `NodeInit` and returns a `NodeInstance`. A `NodeSlot` holds the state that outlives instances,
 // and `NodeCommandQueue` serializes the commands for each node.
+import type { Content } from '../../../core/protocol/content.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
@@ -28,9 +29,9 @@ export interface NodeInit extends NodeConfig {
   readonly files?: { readonly shared: string; readonly downloads: string } | undefined;
   /**
    * Called for each rumor or simple message that the node accepts. `via` is the sending peer, or undefined at the
-   * origin. `at` is a network time in milliseconds.
+   * origin. `at` is a network time in milliseconds. `content` is required only at the origin.
    */
-  readonly onAccepted: (origin: string, id: number, via: Peer | undefined, at: number) => void;
+  readonly onAccepted: (origin: string, id: number, via: Peer | undefined, at: number, content?: Content) => void;
   /** Called for each gap that the node reports, in order with `onAccepted`. */
   readonly onSkipped: (origin: string, firstId: number, lastId: number) => void;
   readonly onEvent: (event: NodeEvent) => void;

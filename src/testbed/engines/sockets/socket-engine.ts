@@ -530,8 +530,15 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
         const address = socketLinks.addressOf(this.find(name) ?? -1, node);
         return address && formatAddress(address);
       },
-      onAccepted: (origin, id, via, at) =>
-        observers.onAccepted(at, node, origin, id, (via && socketLinks.nodeOf(via)) ?? -1),
+      onAccepted: (origin, id, via, at, content) =>
+        observers.onAccepted(
+          at,
+          node,
+          origin,
+          id,
+          (via && socketLinks.nodeOf(via)) ?? -1,
+          via === undefined ? content : undefined,
+        ),
       onSkipped: (origin, firstId, lastId) => observers.onSkipped(time.now, node, origin, firstId, lastId),
       onEvent: (event) => observers.onEvent(time.now, node, event),
       onMember: (member, reason) => observers.onEvent(time.now, node, { kind: 'member', member, reason }),

@@ -4456,6 +4456,42 @@ class CoverageTime(google.protobuf.message.Message):
 global___CoverageTime = CoverageTime
 
 @typing.final
+class GetFailureReportRequest(google.protobuf.message.Message):
+    """Request message for NetworkService.GetFailureReport."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NETWORK_FIELD_NUMBER: builtins.int
+    network: builtins.str
+    """The name of the network. Can be empty if the server has exactly one network."""
+    def __init__(
+        self,
+        *,
+        network: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["network", b"network"]) -> None: ...
+
+global___GetFailureReportRequest = GetFailureReportRequest
+
+@typing.final
+class GetFailureReportResponse(google.protobuf.message.Message):
+    """Response message for NetworkService.GetFailureReport."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TEXT_FIELD_NUMBER: builtins.int
+    text: builtins.str
+    """The report, as human-readable lines. The format may change."""
+    def __init__(
+        self,
+        *,
+        text: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["text", b"text"]) -> None: ...
+
+global___GetFailureReportResponse = GetFailureReportResponse
+
+@typing.final
 class GetReplayRequest(google.protobuf.message.Message):
     """Request message for NetworkService.GetReplay."""
 

@@ -185,6 +185,11 @@ class NetworkServiceStub(object):
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.GetReplayRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1alpha_dot_network__pb2.GetReplayResponse.FromString,
                 _registered_method=True)
+        self.GetFailureReport = channel.unary_unary(
+                '/peerster.v1alpha.NetworkService/GetFailureReport',
+                request_serializer=peerster_dot_v1alpha_dot_network__pb2.GetFailureReportRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.GetFailureReportResponse.FromString,
+                _registered_method=True)
 
 
 class NetworkServiceServicer(object):
@@ -559,6 +564,15 @@ class NetworkServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetFailureReport(self, request, context):
+        """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+        and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+        the last output of external programs and crashed processes. The call does not affect the run.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_NetworkServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -711,6 +725,11 @@ def add_NetworkServiceServicer_to_server(servicer, server):
                     servicer.GetReplay,
                     request_deserializer=peerster_dot_v1alpha_dot_network__pb2.GetReplayRequest.FromString,
                     response_serializer=peerster_dot_v1alpha_dot_network__pb2.GetReplayResponse.SerializeToString,
+            ),
+            'GetFailureReport': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetFailureReport,
+                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.GetFailureReportRequest.FromString,
+                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.GetFailureReportResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -1524,6 +1543,33 @@ class NetworkService(object):
             '/peerster.v1alpha.NetworkService/GetReplay',
             peerster_dot_v1alpha_dot_network__pb2.GetReplayRequest.SerializeToString,
             peerster_dot_v1alpha_dot_network__pb2.GetReplayResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetFailureReport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1alpha.NetworkService/GetFailureReport',
+            peerster_dot_v1alpha_dot_network__pb2.GetFailureReportRequest.SerializeToString,
+            peerster_dot_v1alpha_dot_network__pb2.GetFailureReportResponse.FromString,
             options,
             channel_credentials,
             insecure,

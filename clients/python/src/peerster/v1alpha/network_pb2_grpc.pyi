@@ -413,6 +413,15 @@ class NetworkServiceStub:
       10,000 commands.
     """
 
+    GetFailureReport: grpc.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.GetFailureReportRequest,
+        peerster.v1alpha.network_pb2.GetFailureReportResponse,
+    ]
+    """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+    and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+    the last output of external programs and crashed processes. The call does not affect the run.
+    """
+
 class NetworkServiceAsyncStub:
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread."""
 
@@ -776,6 +785,15 @@ class NetworkServiceAsyncStub:
     - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
     - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
       10,000 commands.
+    """
+
+    GetFailureReport: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.GetFailureReportRequest,
+        peerster.v1alpha.network_pb2.GetFailureReportResponse,
+    ]
+    """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+    and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+    the last output of external programs and crashed processes. The call does not affect the run.
     """
 
 class NetworkServiceServicer(metaclass=abc.ABCMeta):
@@ -1201,6 +1219,17 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
         - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
           10,000 commands.
+        """
+
+    @abc.abstractmethod
+    def GetFailureReport(
+        self,
+        request: peerster.v1alpha.network_pb2.GetFailureReportRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1alpha.network_pb2.GetFailureReportResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetFailureReportResponse]]:
+        """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
+        and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
+        the last output of external programs and crashed processes. The call does not affect the run.
         """
 
 def add_NetworkServiceServicer_to_server(servicer: NetworkServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...

@@ -1,0 +1,219 @@
+// The GetFailureReport handler. It formats the report that the test fixtures of all clients print when a test fails.
+
+import { ExplainRequest } from '../../../gen/peerster/v1alpha/network.js';
+import { formatCount } from '../../../text/format.js';
+import { formatSeconds } from '../../checker/format.js';
+import type { Engine } from '../../engines/engine.js';
+import { formatNames } from '../../scenario/node-patterns.js';
+import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
+import { explain } from '../methods/explain.js';
+import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
+import { type SampledMessage, sampleMessages } from './message-sample.js';
+import { type Change, describeActiveFault, MAX_NAMES, MEMBER_WINDOW_MS, shortenPayload } from './timeline-recorder.js';
+
+const MAX_TIMELINE_LINES = 34;
+const MAX_EXPLANATION_LINES = 8;
+const MAX_CLOCK_OFFSETS = 20;
+/** Maximum number of programs whose output is shown, and of lines per program. */
+const MAX_OUTPUT = { programs: 5, lines: 10 };
+/** Minimum latency of a delivery that the report calls late. */
+const LATE_MS = 500;
+
+interface Line {
+  readonly at: number;
+  readonly sequence: number;
+  readonly text: string;
+  /** Number of events that the line shows. */
+  readonly count: number;
+}
+
+/** One category of events in the timeline. */
+interface Category {
+  readonly noun: string;
+  readonly total: number;
+  /** Returns at most `limit` lines. */
+  lines(limit: number): readonly Line[];
+}
+
+/** Handles the GetFailureReport RPC. */
+export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hosted, _request, call) => {
+  const lines = [...describeConditions(hosted), ...formatTimeline(hosted)];
+  const { converged, description, deliveries } = await explain(hosted, ExplainRequest.create(), call);
+  if (!converged || deliveries.length > 0) {
+    const reasons = description.split('\n');
+    const omitted = reasons.splice(MAX_EXPLANATION_LINES).length;
+    if (omitted > 0) reasons.push(`and ${formatCount(omitted, 'more line')}; call Explain for details`);
+    lines.push(converged ? 'not delivered:' : 'not converged:', ...reasons.map((reason) => `  ${reason}`));
+  }
+  return { text: [...lines, ...(await describePrograms(hosted.engine))].join('\n') };
+};
+
+function describeConditions({ engine, faults, clockOffsets }: HostedNetwork): string[] {
+  const baseline = faults.listBaseline().map(describeActiveFault);
+  const lines = baseline.length === 0 ? [] : [`links: ${formatNames(baseline)}`];
+  if (clockOffsets.size === 0) return lines;
+  const offsets = Array.from(clockOffsets, ([name, ms]) => `${name} ${ms < 0 ? '' : '+'}${formatSeconds(ms)}`);
+  return [
+    ...lines,
+    `application clock offsets (+ is ahead): ${formatNames(offsets, MAX_CLOCK_OFFSETS)}`,
+    `network time 0 is Unix time ${formatSeconds(engine.time.toWall(0))}`,
+  ];
+}
+
+function formatTimeline(hosted: HostedNetwork): string[] {
+  const categories = listCategories(hosted);
+  const shown = shareLines(categories);
+  const omitted = categories.flatMap((category) => {
+    const count = (shown.get(category) ?? []).reduce((rest, line) => rest - line.count, category.total);
+    return count === 0 ? [] : formatCount(count, category.noun);
+  });
+  const lines = [...shown.values()].flat();
+  const { initialJoin: join } = hosted.timeline;
+  if (join !== undefined) lines.push({ ...join, text: `members: initial join${formatEnd(join)}`, count: 1 });
+  const active = hosted.faults.list().map(describeActiveFault);
+  const end = formatSeconds(hosted.engine.time.now);
+  return [
+    `timeline${omitted.length === 0 ? '' : ` (omitted: ${omitted.join(', ')})`}:`,
+    ...lines.sort(byTime).map(({ at, text }) => `  ${formatSeconds(at).padStart(end.length)}  ${text}`),
+    `  ${end}  test failed${active.length === 0 ? '' : `; still active: ${formatNames(active)}`}`,
+  ];
+}
+
+/** Gives each category an equal share of the timeline, and passes unused lines on to the larger categories. */
+function shareLines(categories: readonly Category[]): Map<Category, readonly Line[]> {
+  const sized = categories.map((category) => ({ category, size: category.lines(MAX_TIMELINE_LINES).length }));
+  const shown = new Map<Category, readonly Line[]>();
+  let remaining = MAX_TIMELINE_LINES;
+  for (const { category } of sized.sort((a, b) => a.size - b.size)) {
+    const lines = category.lines(Math.floor(remaining / (categories.length - shown.size)));
+    shown.set(category, lines);
+    remaining -= lines.length;
+  }
+  return shown;
+}
+
+function listCategories(hosted: HostedNetwork): Category[] {
+  const { faults, nodes, links, members } = hosted.timeline;
+  const latest = (noun: string, total: number, all: readonly Line[]): Category => ({
+    noun,
+    total,
+    lines: (limit) => all.slice(-limit),
+  });
+  const toLine = (change: Change): Line => ({ ...change, text: `${change.action}: ${formatSubjects(change)}` });
+  return [
+    latest('earlier fault change', faults.total, faults.changes.map(toLine)),
+    latest('earlier node change', nodes.total, nodes.changes.map(toLine)),
+    latest('earlier link change', links.total, links.changes.map(toLine)),
+    latest('earlier member change', members.total, describeMemberChanges(members.changes)),
+    createMessageCategory(hosted),
+  ];
+}
+
+/** Returns one line for all members in which the same nodes saw the same change at about the same time. */
+function describeMemberChanges(changes: readonly Change[]): Line[] {
+  const groups: [Change, ...Change[]][] = [];
+  const open = new Map<string, [Change, ...Change[]]>();
+  for (const change of changes) {
+    const key = `${change.action} ${formatSubjects(change)}`;
+    let group = open.get(key);
+    if (group && change.at - group[0].at <= MEMBER_WINDOW_MS && group.every(({ member }) => member !== change.member))
+      group.push(change);
+    else {
+      group = [change];
+      groups.push(group);
+      open.set(key, group);
+    }
+  }
+  return groups.map((group) => {
+    const [first] = group;
+    const members = formatNames(group.map(({ member }) => member).sort(), MAX_NAMES);
+    const end = formatEnd({ at: first.at, until: Math.max(...group.map(({ until }) => until)) });
+    const text = `members: ${members} ${first.action}, seen by ${formatSubjects(first)}${end}`;
+    return { ...first, text, count: group.reduce((sum, { count }) => sum + count, 0) };
+  });
+}
+
+function createMessageCategory(hosted: HostedNetwork): Category {
+  const { messages: published, messageCount, isNodeName } = hosted.timeline;
+  const sent = listPrivateMessages(hosted);
+  const messages = [...published, ...sent].sort(byTime);
+  const situationOf = (message: SampledMessage) => {
+    const { missing, late } = findDeliveryProblems(hosted, message);
+    return `${message.phase} ${missing.length + late.length}`;
+  };
+  const toLine = (message: SampledMessage) => ({ ...message, text: describeMessage(hosted, message), count: 1 });
+  return {
+    noun: 'message',
+    total: messageCount + sent.length,
+    lines: (limit) => sampleMessages(messages, { limit, isNodeName, situationOf }).map(toLine),
+  };
+}
+
+/** Returns the recent private messages that have left their origin. Explain covers the undelivered messages. */
+function listPrivateMessages({ tracer }: HostedNetwork): SampledMessage[] {
+  return tracer.messages.flatMap(({ origin, destination, text, hops: [hop] }) => {
+    if (hop === undefined) return [];
+    const message = { publisher: origin, channel: `privately to ${destination}:`, text: shortenPayload(text) };
+    return { ...message, at: hop.sentAt, sequence: Number.MAX_SAFE_INTEGER, omitted: 0, phase: 0 };
+  });
+}
+
+function describeMessage(hosted: HostedNetwork, message: SampledMessage): string {
+  const { publisher, channel, text, omitted } = message;
+  const { missing, late, lastArrival } = findDeliveryProblems(hosted, message);
+  const notes = [];
+  if (omitted > 0) notes.push(`after ${omitted} similar`);
+  if (late.length > 0) notes.push(`reached ${formatNames(late, MAX_NAMES)} late, by ${formatSeconds(lastArrival)}`);
+  if (missing.length > 0) notes.push(`missing at ${formatNames(missing, MAX_NAMES)}`);
+  const payload = text.replace(/\p{Cc}/gu, (each) => `\\x${each.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  return `${publisher} sends ${channel && `${channel} `}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
+}
+
+/** Returns the nodes that are missing a message or received it late, and the time of the last late arrival. */
+function findDeliveryProblems({ engine, network: { recorder } }: HostedNetwork, { at, rumor }: SampledMessage) {
+  const problems = { missing: [] as string[], late: [] as string[], lastArrival: 0 };
+  const record = rumor && recorder.deliveryTable.find(rumor.origin, rumor.id);
+  if (record === undefined) return problems;
+  engine.names.forEach((name, node) => {
+    if (engine.state(node) === 'removed') return;
+    if (!record.isStoredAt(node)) problems.missing.push(name);
+    // A node that restarted may have had the message before, so its latency counts from the restart.
+    else if (record.acceptedAt(node) - Math.max(at, recorder.startedAt(node)) >= LATE_MS) {
+      problems.late.push(name);
+      problems.lastArrival = Math.max(problems.lastArrival, record.acceptedAt(node));
+    }
+  });
+  return problems;
+}
+
+/** Returns the reasons why nodes exited unexpectedly, followed by the last output of the other external programs. */
+async function describePrograms(engine: Engine): Promise<string[]> {
+  const all = [...engine.names.keys()];
+  const exited = all.filter((node) => engine.failureOf?.(node) !== undefined);
+  const nodes = [...new Set([...exited, ...all.filter((node) => engine.externalNode?.(node) !== undefined)])];
+  const omitted = nodes.splice(MAX_OUTPUT.programs).length;
+  const lines = (await Promise.all(nodes.map((node) => describeProgram(engine, node)))).flat();
+  return omitted === 0 ? lines : [...lines, `omitted the output of ${formatCount(omitted, 'more node')}`];
+}
+
+async function describeProgram(engine: Engine, node: number): Promise<string[]> {
+  const failure = engine.failureOf?.(node);
+  if (failure !== undefined) return [failure]; // The reason includes the last output.
+  const lines = ((await engine.printed(node)) ?? [])
+    .filter(({ text }) => isNotableLine(text))
+    .slice(-MAX_OUTPUT.lines)
+    .map(({ at, text }) => `  ${formatSeconds(at)}  ${replaceSenderAddress(text, engine)}`);
+  return lines.length === 0 ? [] : [`last output of ${engine.names[node]}:`, ...lines];
+}
+
+function formatSubjects({ subjects, count }: Change): string {
+  return `${subjects.toSorted().join(', ')}${count > subjects.length ? ` and ${count - subjects.length} more` : ''}`;
+}
+
+function formatEnd({ at, until }: Pick<Change, 'at' | 'until'>): string {
+  return until - at < 1 ? '' : `  (last at ${formatSeconds(until)})`;
+}
+
+function byTime(a: Pick<Line, 'at' | 'sequence'>, b: Pick<Line, 'at' | 'sequence'>): number {
+  return a.at - b.at || a.sequence - b.sequence;
+}
