@@ -1,4 +1,4 @@
-// This file defines the applications that an EventLoop runs on nodes.
+// This file defines the applications and timers that an EventLoop runs.
 
 package peerster
 
@@ -7,161 +7,214 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"iter"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// Application connects one instance of your application to its node and to the [EventLoop]. The start function of
-// [StartApplication] receives a new Application at every start of the node. Its handlers and timers end when the node
-// stops.
+// Application connects one instance of your application to its node and to the [EventLoop]. Register its handlers in the
+// start function, so that they miss no event. Handlers and timers wait while the node is paused, and end when it stops.
 type Application struct {
-	loop           *EventLoop
-	node           *Node
-	random         *rand.Rand
-	hasMembership  bool
-	onMessage      []func(context.Context, *pb.NodeMessage) error
-	onMemberChange []func(context.Context, *pb.WatchMembersResponse) error
+	loop      *EventLoop
+	node      *Node
+	random    *rand.Rand
+	taskID    uint32
+	started   *npb.ApplicationStarted
+	listeners []listener
+	remaining []listener // the listeners that have yet to receive the current event
+	remove    func()     // removes the instance from its Instances
+}
 
-	instance            any // result of the start function
-	isStarted           bool
-	isPaused, isStopped bool
-	heldTimers          []*Timer // timers that are set aside until the node resumes
+type listener struct {
+	description string
+	ignores     func(*npb.LoopEvent) bool
+	handle      func(context.Context, *npb.LoopEvent) error
 }
 
 // Node returns the client for the application's node.
 func (a *Application) Node() *Node { return a.node }
 
 // Name returns the name of the application's node.
-func (a *Application) Name() string { return a.node.Name() }
+func (a *Application) Name() string { return a.started.Node }
 
-// Time returns the current network time. See [EventLoop.Time].
-func (a *Application) Time() time.Duration { return a.loop.Time() }
+// Time returns [EventLoop.Time] plus the node's offset from [WithClockSkew]. Use it instead of [time.Now].
+func (a *Application) Time() time.Time {
+	return a.loop.Time().Add(time.Duration(a.started.ClockOffsetMicros) * time.Microsecond)
+}
 
 // Random returns a generator that is seeded from the network's seed, the node's name and the number of times that the
 // application has started on the node. On a standalone node, the seed is random.
 func (a *Application) Random() *rand.Rand { return a.random }
 
-// OnMessage adds a handler for every entry of the node's log, from the beginning of the log. The entries include the
-// node's own messages and gaps ([MessageGap]). Call OnMessage in the start function, so that no entry is missed.
-//
-// Timers do not wait for the log. After a restart, a timer can fire before the node has caught up from its peers, and
-// even before its stored log is delivered. Make the work of timers idempotent.
-func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.NodeMessage) error) {
-	a.onMessage = append(a.onMessage, handler)
+// OnMessage adds a handler for every entry of the node's log, from the beginning and including the node's own messages.
+// [WithTopic] restricts the handler to the given topics. Gaps ([MessageGap]) are always delivered.
+func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.NodeMessage) error, topics ...TopicOption) {
+	a.listeners = append(a.listeners, listener{
+		description: describeHandler("message handler", handler, a.Name()),
+		ignores: func(event *npb.LoopEvent) bool {
+			message := event.GetMessage()
+			return message == nil || len(topics) > 0 && message.GetGap() == nil && !slices.Contains(topics, WithTopic(message.Topic))
+		},
+		handle: func(ctx context.Context, event *npb.LoopEvent) error { return handler(ctx, event.GetMessage()) },
+	})
 }
 
-// OnMemberChange adds a handler for the members of the node's cluster. The first update has a snapshot (GetSnapshot),
-// and later updates have a change (GetChange) or a new snapshot. Call OnMemberChange in the start function, so that the
-// first snapshot is not missed. It fails with reason INVALID_STATE if the node runs without membership.
+// OnCaughtUp adds a handler that runs once, after the node's log and the messages that the node was missing from its
+// reachable neighbors. Timers do not wait for the log, so create the timers that need current state in this handler.
+func (a *Application) OnCaughtUp(handler func(ctx context.Context) error) {
+	a.listeners = append(a.listeners, listener{
+		description: describeHandler("catch-up handler", handler, a.Name()),
+		ignores:     func(event *npb.LoopEvent) bool { return event.GetCaughtUp() == nil },
+		handle:      func(ctx context.Context, _ *npb.LoopEvent) error { return handler(ctx) },
+	})
+}
+
+// OnMemberChange adds a handler for the members of the node's cluster. The first update has a snapshot, and later updates
+// have a change or a new snapshot. OnMemberChange fails with reason INVALID_STATE if the node runs without membership.
 func (a *Application) OnMemberChange(handler func(ctx context.Context, update *pb.WatchMembersResponse) error) error {
-	if !a.hasMembership {
-		message := fmt.Sprintf("node %s runs without membership: create the network with WithJoin, or start the node with --join or --membership", a.Name())
-		return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
+	if !a.started.HasMembership {
+		return invalidState("node %s runs without membership: create the network with WithJoin, or start the node with --join or --membership", a.Name())
 	}
-	a.onMemberChange = append(a.onMemberChange, handler)
+	a.listeners = append(a.listeners, listener{
+		description: describeHandler("member handler", handler, a.Name()),
+		ignores:     func(e *npb.LoopEvent) bool { return e.GetMemberSnapshot() == nil && e.GetMemberChange() == nil },
+		handle: func(ctx context.Context, event *npb.LoopEvent) error {
+			if change := event.GetMemberChange(); change != nil {
+				return handler(ctx, &pb.WatchMembersResponse{Event: &pb.WatchMembersResponse_Change{Change: change}})
+			}
+			return handler(ctx, &pb.WatchMembersResponse{Event: &pb.WatchMembersResponse_Snapshot{Snapshot: event.GetMemberSnapshot()}})
+		},
+	})
 	return nil
 }
 
-// CallLater is like [EventLoop.CallLater], but the timer waits while the node is paused and ends when the node stops.
+// CallLater is like [EventLoop.CallLater], but the timer belongs to the application.
 func (a *Application) CallLater(delay time.Duration, handler func(ctx context.Context) error) *Timer {
-	return a.loop.schedule(&Timer{app: a, handler: handler}, delay)
+	return a.loop.schedule(&npb.LoopTimer{TaskId: a.taskID}, delay, handler, a.Name())
 }
 
-// CallEvery is like [EventLoop.CallEvery], but the timer waits while the node is paused and ends when the node stops.
+// CallEvery is like [EventLoop.CallEvery], but the timer belongs to the application.
 func (a *Application) CallEvery(interval time.Duration, handler func(ctx context.Context) error) *Timer {
-	return a.loop.schedule(newPeriodicTimer(a, interval, handler), interval)
+	return a.loop.schedule(&npb.LoopTimer{TaskId: a.taskID, Interval: durationpb.New(interval)}, interval, handler, a.Name())
 }
 
-// slot is the state of a node that has an application, across restarts.
-type slot struct {
-	start      func(context.Context, *Application) (any, error)
-	startCount int
-	app        *Application // nil until the first start
+// CallLater calls handler once, after the delay in network time. The timer belongs to no node, so it can inject faults.
+func (l *EventLoop) CallLater(delay time.Duration, handler func(ctx context.Context) error) *Timer {
+	return l.schedule(&npb.LoopTimer{}, delay, handler, "the event loop")
 }
 
-// newRandom returns the generator for the current start of the application.
-func (s *slot) newRandom(seed uint64, name string) *rand.Rand {
-	return rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Appendf(nil, "%d/%s/%d", seed, name, s.startCount))))
+// CallEvery calls handler at every multiple of the interval from now, in network time. Missed calls are combined into
+// one call. Like [time.NewTicker], CallEvery panics if the interval is not positive.
+func (l *EventLoop) CallEvery(interval time.Duration, handler func(ctx context.Context) error) *Timer {
+	return l.schedule(&npb.LoopTimer{Interval: durationpb.New(interval)}, interval, handler, "the event loop")
 }
 
-// StartApplication runs an application on the named nodes, or on all current nodes if no name is given. Names can be
-// ranges and patterns, as described for [Network].
+func (l *EventLoop) schedule(request *npb.LoopTimer, delay time.Duration, handler func(context.Context) error, owner string) *Timer {
+	if request.Interval != nil && delay <= 0 {
+		panic(fmt.Sprintf("invalid interval %v for CallEvery: must be positive", delay))
+	}
+	request.DueTime, request.Handler = durationpb.New(l.timeAfter(delay)), describeHandler("timer", handler, owner)
+	timer := &Timer{l, request, handler}
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.timerCount++
+	request.Id = l.timerCount
+	l.timers.Store(request.Id, timer)
+	l.newTimers = append(l.newTimers, request)
+	l.wake()
+	return timer
+}
+
+// Timer is a scheduled call of a handler in an [EventLoop].
+type Timer struct {
+	loop    *EventLoop
+	request *npb.LoopTimer
+	handler func(context.Context) error
+}
+
+// Cancel prevents all further calls of the timer's handler. It is safe to call Cancel more than once.
+func (t *Timer) Cancel() {
+	t.loop.mutex.Lock()
+	defer t.loop.mutex.Unlock()
+	t.loop.timers.Delete(t.request.Id)
+	t.loop.canceledTimers = append(t.loop.canceledTimers, t.request.Id)
+}
+
+// StartApplication runs an application on the named nodes, or on all nodes if no name is given. Names can be ranges and
+// patterns, as described for [Network]. The default and patterns include the nodes that are added later.
 //
 // The loop calls start at every start of a node. The function registers handlers and timers on app, and returns the
-// instance, which is the application's state on that node. The applications of all nodes that are up have started when
-// StartApplication returns. Their handlers and timers run only while the loop runs.
+// instance, which is the application's state on that node. StartApplication runs the loop until start has returned on the
+// nodes that are up. If a handler calls StartApplication, the applications start after that handler.
 //
 // StartApplication fails with reason UNKNOWN_NODE if a name matches no node, with INVALID_STATE if a node already has an
-// application or a handler is running, with HANDLER_FAILED if start fails, and with codes.Unavailable if a standalone
-// node is unreachable.
+// application, with HANDLER_FAILED if start fails, and with codes.Unavailable if a standalone node is unreachable.
 func StartApplication[T any](ctx context.Context, loop *EventLoop, start func(ctx context.Context, app *Application) (T, error), names ...string) (*Instances[T], error) {
-	if err := loop.enter("StartApplication"); err != nil {
+	if caller := findInvocation(ctx); loop.isRunning.Load() && (caller == nil || caller.loop != loop) {
+		return nil, invalidState("the event loop is already running: call StartApplication from a handler, or between runs")
+	}
+	if len(names) == 0 {
+		names = []string{"*"}
+	}
+	action := &npb.StartApplications{FactoryId: uint32(len(loop.factories)), Nodes: selectNodes(names...)}
+	if _, err := loop.exchange(ctx, &loopRequest{Action: &npb.RunEventLoopRequest_Start{Start: action}}); err != nil {
 		return nil, err
 	}
-	defer loop.leave()
-	selected, err := loop.source.selectNodes(ctx, names)
-	if err != nil {
-		return nil, err
+	instances := &Instances[T]{loop: loop, start: start, running: map[string]T{}}
+	loop.factories = append(loop.factories, instances.create)
+	loop.isBatchStale.Store(true)
+	if loop.isRunning.Load() {
+		return instances, nil
 	}
-	if i := slices.IndexFunc(selected, func(name string) bool { return loop.slots[name] != nil }); i >= 0 {
-		message := fmt.Sprintf("node %s already has an application: name the other nodes, or combine the applications in one start function", selected[i])
-		return nil, &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: message}
-	}
-	for _, name := range selected {
-		loop.slots[name] = &slot{start: func(ctx context.Context, app *Application) (any, error) { return start(ctx, app) }}
-	}
-	loop.names = append(loop.names, selected...)
-	if err := loop.drainLifecycle(ctx); err != nil {
-		return nil, err
-	}
-	return &Instances[T]{loop: loop, names: selected}, nil
+	return instances, loop.RunUntil(ctx, networkWaitTimeout, func(context.Context) (bool, error) { return len(loop.starting) == 0, nil })
 }
 
-// Instances is a live view of the instances that [StartApplication] has created. It contains only the instances that
-// are running or paused. The loop removes an instance when it handles the stop of the node, and adds a new instance when
-// it handles the restart.
+// Instances is a live view of the instances that [StartApplication] has created. Whenever the loop runs, it removes the
+// instances of stopped nodes and adds the instances of restarted nodes.
 type Instances[T any] struct {
-	loop  *EventLoop
-	names []string
+	loop    *EventLoop
+	start   func(context.Context, *Application) (T, error)
+	running map[string]T
 }
 
-// Get returns the instance on the named node, and reports whether the node has a running instance.
+func (i *Instances[T]) create(ctx context.Context, taskID uint32, started *npb.ApplicationStarted) error {
+	l, name := i.loop, started.Node
+	random := rand.New(rand.NewChaCha8(sha256.Sum256([]byte(started.RandomSeed))))
+	app := &Application{loop: l, node: l.source.node(name), random: random, taskID: taskID, started: started}
+	app.remove = func() { delete(i.running, name) }
+	l.apps[taskID], l.starting[taskID] = app, true
+	return l.invoke(ctx, taskID, describeHandler("start function", i.start, name), func(ctx context.Context) error {
+		instance, err := i.start(ctx, app)
+		if err == nil && !l.isClosed.Load() {
+			i.running[name] = instance
+			delete(l.starting, taskID)
+		}
+		return err
+	})
+}
+
+// Get returns the instance on the named node, and reports whether the node has a running or paused instance.
 func (i *Instances[T]) Get(name string) (instance T, isRunning bool) {
-	if !slices.Contains(i.names, name) {
-		return instance, false
-	}
-	return i.get(name)
+	instance, isRunning = i.running[name]
+	return instance, isRunning
 }
 
-func (i *Instances[T]) get(name string) (instance T, isRunning bool) {
-	app := i.loop.slots[name].app
-	if app == nil || !app.isStarted || app.isStopped {
-		return instance, false
-	}
-	instance, _ = app.instance.(T) // The assertion fails only for a nil interface value.
-	return instance, true
-}
-
-// All returns an iterator over the node names and instances, in the order in which the nodes were added to the network.
+// All returns an iterator over the node names and instances, sorted by name.
 func (i *Instances[T]) All() iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
-		for _, name := range i.names {
-			if instance, isRunning := i.get(name); isRunning && !yield(name, instance) {
+		for _, name := range slices.Sorted(maps.Keys(i.running)) {
+			if instance, isRunning := i.running[name]; isRunning && !yield(name, instance) {
 				return
 			}
 		}
 	}
 }
 
-// Len returns the number of running instances.
-func (i *Instances[T]) Len() (count int) {
-	for range i.All() {
-		count++
-	}
-	return count
-}
+// Len returns the number of instances.
+func (i *Instances[T]) Len() int { return len(i.running) }

@@ -215,8 +215,8 @@ func dial(address string, c config.Connection) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepAliveInterval, Timeout: keepAliveTimeout}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
 		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
-		grpc.WithChainUnaryInterceptor(requireRealTime, explainDeadline),
-		grpc.WithChainStreamInterceptor(requireRealTimeForStream),
+		grpc.WithChainUnaryInterceptor(requireRealTime, explainDeadline, routeCall),
+		grpc.WithChainStreamInterceptor(requireRealTimeForStream, routeStream),
 	}
 	connection, err := grpc.NewClient("passthrough:///"+address, slices.Concat(defaults, resolved, c.DialOptions)...)
 	return connection, wrap(err)

@@ -103,6 +103,10 @@ func invalidRequest(format string, args ...any) error {
 	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidRequest, Message: fmt.Sprintf(format, args...)}
 }
 
+func invalidState(format string, args ...any) error {
+	return &Error{Code: codes.FailedPrecondition, Reason: ReasonInvalidState, Message: fmt.Sprintf(format, args...)}
+}
+
 // wrap converts a non-nil error to an *Error.
 func wrap(err error) error {
 	if err == nil {

@@ -3,280 +3,233 @@
 package peerster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"regexp"
+	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
+type loopRequest = npb.RunEventLoopRequest
+type loopResponse = npb.RunEventLoopResponse
+
 type eventSource interface {
-	// selectNodes returns the names of the nodes that the patterns select, or of all nodes if there is no pattern.
-	selectNodes(ctx context.Context, patterns []string) ([]string, error)
+	// exchange responds to a request of the RunEventLoop RPC. If ctx is done, a wait ends early without an error.
+	exchange(ctx context.Context, request *loopRequest) (*loopResponse, error)
 	node(name string) *Node
-	time(ctx context.Context) (time.Duration, error)
-	// poll behaves like the PollEventLoop RPC. The event is nil if the deadline was reached.
-	poll(ctx context.Context, names []string, deadline time.Duration) (event *npb.ApplicationEvent, now time.Duration, err error)
 	close()
 }
 
-// networkSource receives events from the PollEventLoop RPC.
+// networkSource is the stream to a network server, which orders all events.
 type networkSource struct {
-	network    *Network
-	loopID     string
-	eventCount uint64
-}
-
-func (s *networkSource) selectNodes(ctx context.Context, patterns []string) ([]string, error) {
-	nodes, err := s.network.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return matchNames(Names(nodes...), patterns)
+	network   *Network
+	stream    npb.NetworkService_RunEventLoopClient
+	cancel    context.CancelFunc
+	sendMutex sync.Mutex
 }
 
 func (s *networkSource) node(name string) *Node { return s.network.Node(name) }
 
-func (s *networkSource) time(ctx context.Context) (time.Duration, error) {
-	// A poll without a loop only reads the clock.
-	_, now, err := (&networkSource{network: s.network}).poll(ctx, nil, past)
-	return now, err
+func (s *networkSource) exchange(ctx context.Context, request *loopRequest) (_ *loopResponse, err error) {
+	if s.stream == nil {
+		var streamCtx context.Context
+		streamCtx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+		defer context.AfterFunc(ctx, s.cancel)()
+		if s.stream, err = s.network.RPC.RunEventLoop(streamCtx); err != nil {
+			return nil, err
+		}
+	}
+	s.send(request)
+	if request.GetNext().GetWait() {
+		defer context.AfterFunc(ctx, func() { s.send(&loopRequest{Action: &npb.RunEventLoopRequest_Interrupt{Interrupt: true}}) })()
+	}
+	return s.stream.Recv()
 }
 
-func (s *networkSource) poll(ctx context.Context, names []string, deadline time.Duration) (*npb.ApplicationEvent, time.Duration, error) {
-	request := &npb.PollEventLoopRequest{Network: s.network.name, LoopId: s.loopID, Nodes: names, Deadline: durationpb.New(deadline), EventCount: s.eventCount}
-	response, err := s.network.RPC.PollEventLoop(ctx, request)
-	if err != nil {
-		return nil, 0, wrap(err)
-	}
-	if s.loopID = response.LoopId; response.Event != nil {
-		s.eventCount++
-	}
-	return response.Event, response.Time.AsDuration(), nil
+func (s *networkSource) send(request *loopRequest) {
+	s.sendMutex.Lock()
+	defer s.sendMutex.Unlock()
+	_ = s.stream.Send(request) // Recv reports the error.
 }
 
 func (s *networkSource) close() {
-	if s.loopID != "" {
-		ctx, cancel := context.WithTimeout(context.Background(), resubscribeTimeout)
-		defer cancel()
-		_, _, _ = s.poll(ctx, nil, past) // If this call fails, the server eventually evicts the loop.
-	}
+	s.sendMutex.Lock()
+	defer s.sendMutex.Unlock()
+	_ = s.stream.CloseSend()
+	_, _ = s.stream.Recv() // The server has canceled the handlers' calls when it ends the stream.
+	s.cancel()
 }
 
-// matchNames returns the names that the patterns select, in the order of names. See Network for the syntax.
-func matchNames(names, patterns []string) ([]string, error) {
-	isSelected := map[string]bool{}
-	for _, pattern := range patterns {
-		matches := matchPattern(names, pattern)
-		if len(matches) == 0 {
-			return nil, &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: fmt.Sprintf("%q matches no node", pattern)}
-		}
-		for _, name := range matches {
-			isSelected[name] = true
-		}
-	}
-	return slices.DeleteFunc(names, func(name string) bool { return len(patterns) > 0 && !isSelected[name] }), nil
-}
+const (
+	maxQueuedEvents  = 16                     // limits the time for which a backlog of messages delays timers
+	nodePollInterval = 100 * time.Millisecond // maximum time between checks of the connection and of the run's condition
+)
 
-func matchPattern(names []string, pattern string) []string {
-	if slices.Contains(names, pattern) {
-		return []string{pattern}
-	}
-	if from, to, isRange := strings.Cut(pattern, ".."); isRange {
-		if first, last := slices.Index(names, from), slices.Index(names, to); 0 <= first && first <= last {
-			return names[first : last+1]
-		}
-	}
-	glob, err := regexp.Compile("^" + strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(regexp.QuoteMeta(pattern)) + "$")
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return err != nil || !glob.MatchString(name) })
-}
-
-// maxQueuedEvents limits the events that are read ahead from a standalone node. If the queue is full, gRPC's flow control
-// slows down the streams.
-const maxQueuedEvents = 256
-
-// nodeSource receives events from the watch streams of a standalone node. The application is stopped when a stream fails,
-// and started again when new streams are open.
+// nodeSource combines the watches of a standalone node with timers. Each connection starts the application again.
 type nodeSource struct {
-	client  *Node
-	created time.Time
-	session *nodeSession // nil while the application is stopped
-	// servedDeadline is the deadline of the poll that returned the latest message or member change.
-	servedDeadline time.Duration
-}
+	client    *Node
+	created   time.Time
+	timers    []*npb.LoopTimer
+	batch     []*npb.LoopEvent
+	batchTime time.Duration
 
-// nodeSession is one set of streams. Its context is canceled with the error of the first stream that fails.
-type nodeSession struct {
-	ctx     context.Context
+	taskID  uint32
+	info    *pb.Node
+	events  chan *npb.LoopEvent // nil while disconnected
+	watches context.Context     // canceled with the error of the first watch that fails
 	cancel  context.CancelCauseFunc
-	events  chan *npb.ApplicationEvent
-	readers sync.WaitGroup
-}
-
-func (s *nodeSource) selectNodes(ctx context.Context, patterns []string) ([]string, error) {
-	info, err := s.client.Info(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return matchNames([]string{info.Name}, patterns)
 }
 
 func (s *nodeSource) node(string) *Node { return s.client }
 
-func (s *nodeSource) time(context.Context) (time.Duration, error) { return time.Since(s.created), nil }
-
-func (s *nodeSource) poll(ctx context.Context, names []string, deadline time.Duration) (*npb.ApplicationEvent, time.Duration, error) {
-	event, err := s.nextEvent(ctx, len(names) > 0, deadline)
-	if event != nil {
-		event.Node = names[0]
+func (s *nodeSource) exchange(ctx context.Context, request *loopRequest) (response *loopResponse, err error) {
+	s.batch = s.batch[request.ConsumedEventCount:]
+	s.timers = slices.DeleteFunc(append(s.timers, request.NewTimers...), func(timer *npb.LoopTimer) bool {
+		return timer.DueTime == nil || slices.Contains(request.CanceledTimerIds, timer.Id)
+	})
+	response = &loopResponse{}
+	switch end := cmp.Or(request.GetNext().GetDeadline().AsDuration(), never); {
+	case request.GetStart() != nil && s.taskID > 0:
+		err = invalidState("%s already has an application: use another EventLoop", s.info.Name)
+	case request.GetStart() != nil:
+		err = s.connect(ctx, request.GetStart().Nodes.Names)
+	case !request.GetNext().GetWait():
+		s.probe(ctx)
+	case s.batchTime > end:
+		response.Outcome = &npb.RunEventLoopResponse_DeadlineReached{DeadlineReached: true}
+	default:
+		err = s.fillBatch(ctx, end)
 	}
-	return event, time.Since(s.created), err
+	if s.events != nil && s.watches.Err() != nil {
+		s.events = nil
+		s.batch = append([]*npb.LoopEvent{{TaskId: s.taskID, Payload: &npb.LoopEvent_Stopped{Stopped: true}}}, s.batch...)
+		s.batch = slices.DeleteFunc(s.batch, func(event *npb.LoopEvent) bool { return event.GetStarted() != nil })
+		err = cmp.Or(err, unlessRetryable(context.Cause(s.watches)))
+	}
+	response.Batch, response.State = &npb.LoopEventBatch{Events: s.batch}, &npb.NetworkState{Time: durationpb.New(time.Since(s.created))}
+	return response, err
 }
 
-func (s *nodeSource) nextEvent(ctx context.Context, hasApplication bool, deadline time.Duration) (*npb.ApplicationEvent, error) {
-	for ctx.Err() == nil {
-		if s.session != nil && s.session.ctx.Err() != nil {
-			cause := toError(context.Cause(s.session.ctx))
-			if !cause.IsTransient() {
-				return nil, cause
-			}
-			s.close()
-			return lifecycleEvent(npb.ApplicationLifecycle_APPLICATION_LIFECYCLE_STOPPED), nil
-		}
-		if s.session == nil && hasApplication {
-			if started, err := s.connect(ctx); err == nil || !toError(err).IsTransient() {
-				return started, wrap(err)
-			}
-		}
-		// Return one event per deadline even if it has passed. Otherwise, overdue timers could block all messages.
-		if s.session != nil && len(s.session.events) > 0 && deadline >= 0 && deadline != s.servedDeadline {
-			s.servedDeadline = deadline
-			return <-s.session.events, nil
-		}
-		wait := max(deadline, 0) - time.Since(s.created)
-		if wait <= 0 {
-			return nil, nil
-		}
-		var events <-chan *npb.ApplicationEvent
-		var disconnected <-chan struct{}
-		if s.session != nil {
-			events, disconnected = s.session.events, s.session.ctx.Done()
-		} else {
-			wait = min(wait, minBackoff) // Attempts are cheap, because gRPC rejects them locally while it backs off.
-		}
-		select {
-		case event := <-events:
-			s.servedDeadline = deadline
-			return event, nil
-		case <-disconnected:
-		case <-time.After(wait):
-		case <-ctx.Done():
+// probe detects a lost connection immediately. The watches report it only after their buffered messages.
+func (s *nodeSource) probe(ctx context.Context) {
+	if s.events != nil {
+		if info, err := s.client.Info(ctx); ctx.Err() == nil && !proto.Equal(info.GetStartTime(), s.info.StartTime) {
+			s.cancel(cmp.Or(err, errStreamCanceled))
 		}
 	}
-	return nil, contextError(ctx)
 }
 
-// connect opens a session and returns the event that starts the application.
-func (s *nodeSource) connect(ctx context.Context) (started *npb.ApplicationEvent, err error) {
-	session := &nodeSession{events: make(chan *npb.ApplicationEvent, maxQueuedEvents)}
-	session.ctx, session.cancel = context.WithCancelCause(context.Background())
-	s.session = session
-	defer func() {
-		if err != nil {
-			s.close()
+// fillBatch waits for the next event of the watches, and adds the timers that are due.
+func (s *nodeSource) fillBatch(ctx context.Context, end time.Duration) error {
+	if s.events == nil && s.taskID > 0 { // Attempts are cheap, because gRPC rejects them locally while it backs off.
+		if err := s.connect(ctx, nil); err == nil || unlessRetryable(err) != nil {
+			return err
 		}
-	}()
-	// The streams outlive ctx, which limits only the wait for their first responses.
+	}
+	slices.SortFunc(s.timers, func(a, b *npb.LoopTimer) int {
+		return cmp.Or(cmp.Compare(a.DueTime.AsDuration(), b.DueTime.AsDuration()), cmp.Compare(a.Id, b.Id))
+	})
+	wakeTime := end
+	if len(s.timers) > 0 {
+		wakeTime = min(end, s.timers[0].DueTime.AsDuration())
+	}
+	select {
+	case event := <-s.events:
+		s.batch = append(s.batch, event)
+	case <-time.After(min(wakeTime-time.Since(s.created), nodePollInterval)):
+	case <-ctx.Done():
+	}
+	for range len(s.events) {
+		s.batch = append(s.batch, <-s.events)
+	}
+	s.batchTime = time.Since(s.created)
+	for _, timer := range s.timers {
+		if due, interval := timer.DueTime.AsDuration(), timer.Interval.AsDuration(); due <= min(s.batchTime, end) {
+			s.batch = append(s.batch, &npb.LoopEvent{TaskId: timer.TaskId, Payload: &npb.LoopEvent_TimerId{TimerId: timer.Id}})
+			if timer.DueTime = nil; interval > 0 {
+				timer.DueTime = durationpb.New(s.batchTime + interval - (s.batchTime-due)%interval)
+			}
+		}
+	}
+	return nil
+}
+
+// connect opens the watches and starts the application, provided that the names select the node.
+func (s *nodeSource) connect(ctx context.Context, names []string) error {
 	ctx, cancel := context.WithTimeout(ctx, resubscribeTimeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { session.cancel(nil) })()
-
-	members, err := s.client.RPC.WatchMembers(session.ctx, &pb.WatchMembersRequest{})
+	info, err := s.client.Info(ctx)
 	if err != nil {
-		return nil, err
+		return err
+	} else if len(names) > 0 && !slices.Equal(names, []string{info.Name}) {
+		return &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: fmt.Sprintf("invalid nodes %q: the loop has only the node %s", names, info.Name)}
 	}
-	first, err := members.Recv()
-	started = lifecycleEvent(npb.ApplicationLifecycle_APPLICATION_LIFECYCLE_STARTED)
-	if started.HasMembership = err == nil; started.HasMembership {
-		session.events <- memberEvents(first)[0]
-		readStream(session, members.Recv, memberEvents)
-	} else if ReasonOf(wrap(err)) != ReasonInvalidState {
-		return nil, err
+	s.taskID, s.info, s.events = s.taskID+1, info, make(chan *npb.LoopEvent, maxQueuedEvents)
+	s.watches, s.cancel = context.WithCancelCause(context.Background())
+	started := &npb.ApplicationStarted{Node: info.Name, HasMembership: info.Membership != nil, RandomSeed: fmt.Sprint(rand.Uint64())}
+	s.batch = append([]*npb.LoopEvent{{TaskId: s.taskID, Payload: &npb.LoopEvent_Started{Started: started}}}, s.batch...)
+	go forward(*s, s.client.RPC.WatchRumors, &pb.WatchRumorsRequest{FromBeginning: true, ReportCaughtUp: true}, nodeSource.emitMessages)
+	if started.HasMembership {
+		go forward(*s, s.client.RPC.WatchMembers, &pb.WatchMembersRequest{}, nodeSource.emitMembers)
 	}
-	messages, err := s.client.RPC.WatchRumors(session.ctx, &pb.WatchRumorsRequest{FromBeginning: true})
-	if err != nil {
-		return nil, err
-	}
-	if _, err := messages.Recv(); err != nil { // The first response confirms the subscription.
-		return nil, err
-	}
-	readStream(session, messages.Recv, messageEvents)
-	return started, nil
-}
-
-// awaitDisconnection waits briefly for the session to end. If the node dies, a call can fail before the streams do.
-func (s *nodeSource) awaitDisconnection(ctx context.Context) {
-	if s.session != nil {
-		select {
-		case <-s.session.ctx.Done():
-		case <-time.After(maxBackoff):
-		case <-ctx.Done():
-		}
-	}
+	return nil
 }
 
 func (s *nodeSource) close() {
-	if s.session != nil {
-		s.session.cancel(nil)
-		s.session.readers.Wait()
-		s.session = nil
+	if s.cancel != nil {
+		s.cancel(nil)
 	}
 }
 
-// readStream starts a goroutine that queues the events of a stream until the session ends.
-func readStream[T any](session *nodeSession, receive func() (T, error), toEvents func(T) []*npb.ApplicationEvent) {
-	session.readers.Add(1)
-	go func() {
-		defer session.readers.Done()
-		for {
-			response, err := receive()
-			if err != nil {
-				session.cancel(err)
-				return
-			}
-			for _, event := range toEvents(response) {
-				select {
-				case session.events <- event:
-				case <-session.ctx.Done():
-					return
-				}
-			}
-		}
-	}()
+// forward reads a watch until it fails. It takes a copy of the source, so that it cannot affect a later connection.
+func forward[In, Out any](s nodeSource, open func(context.Context, *In, ...grpc.CallOption) (grpc.ServerStreamingClient[Out], error), request *In, emit func(nodeSource, *Out)) {
+	stream, err := open(s.watches, request)
+	response, err := receiveFirst(stream, err)
+	for ; err == nil; response, err = stream.Recv() {
+		emit(s, response)
+	}
+	s.cancel(err)
 }
 
-func lifecycleEvent(lifecycle npb.ApplicationLifecycle) *npb.ApplicationEvent {
-	return &npb.ApplicationEvent{Payload: &npb.ApplicationEvent_Lifecycle{Lifecycle: lifecycle}}
-}
-
-func messageEvents(response *pb.WatchRumorsResponse) (events []*npb.ApplicationEvent) {
+func (s nodeSource) emitMessages(response *pb.WatchRumorsResponse) {
 	for _, message := range response.GetBatch().GetMessages() {
-		events = append(events, &npb.ApplicationEvent{Payload: &npb.ApplicationEvent_Message{Message: message}})
+		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_Message{Message: message}})
 	}
-	return events
+	if marker := response.GetCaughtUp(); marker != nil {
+		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_CaughtUp{CaughtUp: marker}})
+	}
 }
 
-func memberEvents(response *pb.WatchMembersResponse) []*npb.ApplicationEvent {
+func (s nodeSource) emitMembers(response *pb.WatchMembersResponse) {
 	if snapshot := response.GetSnapshot(); snapshot != nil {
-		return []*npb.ApplicationEvent{{Payload: &npb.ApplicationEvent_MemberSnapshot{MemberSnapshot: snapshot}}}
+		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberSnapshot{MemberSnapshot: snapshot}})
+	} else {
+		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberChange{MemberChange: response.GetChange()}})
 	}
-	return []*npb.ApplicationEvent{{Payload: &npb.ApplicationEvent_MemberChange{MemberChange: response.GetChange()}}}
+}
+
+func (s nodeSource) emit(event *npb.LoopEvent) {
+	event.TaskId = s.taskID
+	select {
+	case s.events <- event:
+	case <-s.watches.Done():
+	}
+}
+
+// unlessRetryable returns nil if a new connection may fix the error.
+func unlessRetryable(err error) error {
+	if e := toError(err); e.IsTransient() || e.Code == codes.DeadlineExceeded {
+		return nil
+	}
+	return err
 }

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,9 +20,9 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-func newLoop[T *peerster.Network | *peerster.Node](t *testing.T, target T) *peerster.EventLoop {
+func newLoop[T *peerster.Network | *peerster.Node](t *testing.T, target T, options ...peerster.LoopOption) *peerster.EventLoop {
 	t.Helper()
-	loop := must(peerster.NewEventLoop(testContext(t), target))(t)
+	loop := must(peerster.NewEventLoop(testContext(t), target, options...))(t)
 	t.Cleanup(loop.Close)
 	return loop
 }
@@ -52,6 +54,7 @@ func expectFailure(t *testing.T, err error, parts ...string) {
 
 // chat is an application that publishes two random texts at every start, and records everything that it observes.
 type chat struct {
+	app         *peerster.Application
 	texts       map[string]bool
 	sent        int
 	hasSnapshot bool
@@ -59,7 +62,7 @@ type chat struct {
 
 func startChat(trace *[]string) func(context.Context, *peerster.Application) (*chat, error) {
 	return func(_ context.Context, app *peerster.Application) (*chat, error) {
-		c := &chat{texts: map[string]bool{}}
+		c := &chat{app: app, texts: map[string]bool{}}
 		record := func(values ...any) {
 			if rand.IntN(20) == 0 {
 				time.Sleep(rand.N(3 * time.Millisecond)) // Real time must not affect an emulated run.
@@ -87,18 +90,27 @@ func startChat(trace *[]string) func(context.Context, *peerster.Application) (*c
 	}
 }
 
-// runChat runs chat with packet loss, delay, a partition and a restart until all nodes agree, and returns the trace.
+// runChat runs chat until all nodes agree, and returns the trace. The run has storage, clock skew, packet loss, delay, a
+// partition, and a restart of a node whose handler is waiting.
 func runChat(t *testing.T, engine peerster.Engine, seed uint64) (trace []string) {
 	t.Helper()
-	ctx, network := testContext(t), createNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithEngine(engine), peerster.WithSeed(seed))
+	ctx, network := testContext(t), createNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithStorage(), peerster.WithEngine(engine), peerster.WithSeed(seed))
 	defer network.Close()
 	check(t, network.AwaitConverged(ctx))
-	loop := newLoop(t, network)
+	loop := newLoop(t, network, peerster.WithClockSkew(time.Second))
 	chats := must(peerster.StartApplication(ctx, loop, startChat(&trace)))(t)
 	partition := peerster.WithDuration(300*time.Millisecond, peerster.Partition([]string{"n3"}))
 	must(network.AddFaults(ctx, peerster.Loss(0.05), peerster.Delay(10*time.Millisecond), partition))(t)
 	before, _ := chats.Get("n2")
-	loop.CallLater(500*time.Millisecond, func(ctx context.Context) error { return network.Node("n2").Restart(ctx) })
+	expectEqual(t, before.app.Time().Equal(loop.Time()), false)
+	wasKilled := false
+	before.app.CallLater(450*time.Millisecond, func(ctx context.Context) error {
+		defer func() { wasKilled = true }()
+		loop.CallLater(50*time.Millisecond, func(ctx context.Context) error { return network.Node("n2").Restart(ctx) })
+		_, err := network.Advance(ctx, time.Minute)
+		t.Errorf("the handler continued with error %v", err)
+		return nil
+	})
 	check(t, loop.RunFor(ctx, time.Second))
 	check(t, loop.RunUntil(ctx, time.Minute, func(context.Context) (bool, error) {
 		first, _ := chats.Get("n1")
@@ -107,7 +119,7 @@ func runChat(t *testing.T, engine peerster.Engine, seed uint64) (trace []string)
 				return false, nil
 			}
 		}
-		return chats.Len() == 3, nil
+		return wasKilled && chats.Len() == 3, nil
 	}))
 	if after, _ := chats.Get("n2"); after == before {
 		t.Error("the restart did not create a new instance")
@@ -118,11 +130,15 @@ func runChat(t *testing.T, engine peerster.Engine, seed uint64) (trace []string)
 func TestEventLoopReproducesTraceFromSeed(t *testing.T) {
 	t.Parallel()
 	want := runChat(t, peerster.EngineEmulated, 1)
-	for range 19 {
-		if got := runChat(t, peerster.EngineEmulated, 1); !slices.Equal(got, want) {
-			t.Fatalf("got trace\n%v\nwant\n%v", got, want)
-		}
+	var runs sync.WaitGroup
+	for range 20 {
+		runs.Add(1)
+		go func() { // Unlike t.Parallel, goroutines are not limited by the number of cores.
+			defer runs.Done()
+			t.Run("replay", func(t *testing.T) { expectEqual(t, runChat(t, peerster.EngineEmulated, 1), want) })
+		}()
 	}
+	runs.Wait()
 	if slices.Equal(runChat(t, peerster.EngineEmulated, 2), want) {
 		t.Error("seeds 1 and 2 gave the same trace")
 	}
@@ -188,69 +204,69 @@ func TestOverdueTimersDoNotBlockMessages(t *testing.T) {
 	}
 }
 
-func TestKillInHandlerStopsApplicationAtOnce(t *testing.T) {
+func TestWaitSuspendsHandlerWithAnyContext(t *testing.T) {
+	t.Parallel()
+	testCtx, network, loop := createLoop(t)
+	start := loop.Time()
+	var times []time.Duration
+	wait := func(ctx context.Context, duration time.Duration) error {
+		_, err := network.Advance(ctx, duration)
+		times = append(times, loop.Time().Sub(start))
+		return err
+	}
+	loop.CallLater(0, func(context.Context) error { return wait(testCtx, 10*time.Minute) }) // Outlasts the deadline of testCtx.
+	loop.CallLater(0, func(ctx context.Context) error {
+		result := make(chan error)
+		go func() { result <- wait(ctx, 2*time.Second) }()
+		return <-result
+	})
+	loop.CallLater(0, func(ctx context.Context) error { return wait(ctx, time.Second) })
+	loop.CallLater(math.MaxInt64, loop.Run)
+	check(t, loop.RunFor(testCtx, 10*time.Minute))
+	expectEqual(t, times, "[1s 2s 10m0s]")
+}
+
+func TestHandlerSearchesAndDownloads(t *testing.T) {
 	t.Parallel()
 	ctx, network, loop := createLoop(t)
+	file := must(network.Node("n2").Share(ctx, "notes", strings.NewReader("hello")))(t)
+	search := func(ctx context.Context) {
+		for _, err := range must(network.Node("n1").Search(ctx, 0, "notes"))(t).Matches() {
+			check(t, err)
+		}
+	}
+	start := loop.Time()
+	search(ctx)
+	expectEqual(t, loop.Time().Sub(start), must(network.Advance(ctx, 0))(t))
 	var calls []string
-	apps := startWith(t, loop, func(app *peerster.Application) {
-		app.CallLater(time.Second, func(ctx context.Context) error {
-			calls = append(calls, app.Name())
-			if app.Name() == "n1" {
-				check(t, network.Kill(ctx, "n1", "n2"))
+	loop.CallLater(0, func(ctx context.Context) error {
+		search(ctx)
+		calls = append(calls, must(must(network.Node("n1").Download(ctx, file.Metahash, "copy"))(t).Wait())(t).Name)
+		return nil
+	})
+	loop.CallLater(0, func(context.Context) error { calls = append(calls, "timer"); return nil })
+	check(t, loop.RunFor(ctx, time.Minute))
+	expectEqual(t, calls, "[timer copy]")
+}
+
+func TestDeadlockNamesBothHandlers(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var mutex sync.Mutex
+	startWith(t, loop, func(app *peerster.Application) {
+		app.CallLater(0, func(ctx context.Context) error {
+			if app.Name() == "n2" {
+				cancel()
 			}
-			_, err := app.Node().Send(ctx, "fails on n1")
+			mutex.Lock()
+			defer mutex.Unlock()
+			_, err := network.Advance(ctx, time.Second)
 			return err
 		})
 	})
-	check(t, loop.RunFor(ctx, 2*time.Second))
-	expectEqual(t, calls, []string{"n1", "n3"})
-	expectEqual(t, apps.Len(), 1)
-	check(t, network.Restart(ctx, "n1", "n2"))
-	check(t, loop.RunUntil(ctx, 0, func(context.Context) (bool, error) {
-		expectEqual(t, apps.Len(), 3)
-		return true, nil
-	}))
-}
-
-func TestPauseHoldsTimersWithoutCatchingUp(t *testing.T) {
-	t.Parallel()
-	ctx, network, loop := createLoop(t)
-	var times []time.Duration
-	apps := startWith(t, loop, func(app *peerster.Application) {
-		app.CallEvery(time.Second, func(context.Context) error {
-			times = append(times, app.Time())
-			return nil
-		})
-	}, "n1")
-	loop.CallLater(1500*time.Millisecond, func(ctx context.Context) error { return network.Pause(ctx, "n1") })
-	loop.CallLater(4500*time.Millisecond, func(ctx context.Context) error { return network.Resume(ctx, "n1") })
-	check(t, loop.RunFor(ctx, 3*time.Second))
-	expectEqual(t, apps.Len(), 1)
-	check(t, loop.RunFor(ctx, 3*time.Second))
-	expectEqual(t, times, "[1s 4.5s 5s 6s]")
-}
-
-func TestMessagesPrecedeTimersAndTimeFollowsAdvance(t *testing.T) {
-	t.Parallel()
-	ctx, network, loop := createLoop(t)
-	var calls []string
-	record := func(name string) func(context.Context) error {
-		return func(context.Context) error {
-			calls = append(calls, fmt.Sprint(name, "@", loop.Time()))
-			return nil
-		}
-	}
-	startWith(t, loop, func(app *peerster.Application) {
-		app.OnMessage(func(ctx context.Context, message *pb.NodeMessage) error { return record(message.GetText())(ctx) })
-	}, "n1")
-	must(network.Advance(ctx, 10*time.Second))(t)
-	loop.CallLater(time.Second, record("later"))
-	loop.CallLater(0, record("first"))
-	loop.CallLater(0, record("canceled")).Cancel()
-	loop.CallLater(0, record("second"))
-	must(network.Node("n1").Send(ctx, "message"))(t)
-	check(t, loop.RunFor(ctx, time.Second))
-	expectEqual(t, calls, "[message@10s first@10s second@10s later@11s]")
+	expectFailure(t, loop.Run(ctx), "of n2 is blocking the event loop", "of n1 is waiting for a call")
 }
 
 func TestHandlerFailureNamesNodeTimeAndSeed(t *testing.T) {
@@ -264,10 +280,10 @@ func TestHandlerFailureNamesNodeTimeAndSeed(t *testing.T) {
 		app.CallLater(4*time.Second, func(context.Context) error { runtime.Goexit(); return nil })
 	}, "n2")
 	err := loop.Run(ctx)
-	expectFailure(t, err, "HANDLER_FAILED: a timer on n2 failed at 1s (seed 7): out of stock")
+	expectFailure(t, err, "HANDLER_FAILED: the timer on line ", " of n2 failed at 1.000 s (seed 7): out of stock")
 	expectEqual(t, errors.Is(err, cause), true)
-	expectFailure(t, loop.Run(ctx), "HANDLER_FAILED", "at 2s (seed 7): panic: bad index", "loop_test.go")
-	expectFailure(t, loop.Run(ctx), "HANDLER_FAILED", "while the event loop is running")
+	expectFailure(t, loop.Run(ctx), "HANDLER_FAILED", "at 2.000 s (seed 7): panic: bad index", "loop_test.go")
+	expectFailure(t, loop.Run(ctx), "HANDLER_FAILED", "the timer Run of n2", "the event loop is already running")
 
 	// t.Fatal calls runtime.Goexit, which must end the calling goroutine and leave the loop usable.
 	exited := make(chan struct{})
@@ -284,11 +300,11 @@ func TestRunUntilTimesOutWithSeedAndExplanation(t *testing.T) {
 	ctx, network, loop := createLoop(t)
 	must(network.Partition(ctx, []string{"n3"}))(t)
 	must(network.Node("n1").Send(ctx, "hello"))(t)
-	checks := 0
-	err := loop.RunUntil(ctx, time.Second, func(context.Context) (bool, error) { checks++; return false, nil })
-	expectFailure(t, err, "TIMED_OUT", "within 1s of virtual time (seed 7)", "n3 is missing")
+	checks, start := 0, loop.Time()
+	err := loop.RunUntil(ctx, time.Second, func(context.Context) (bool, error) { checks++; return loop.Time().IsZero(), nil })
+	expectFailure(t, err, "TIMED_OUT", "after 1 s of virtual time (seed 7)", "n3 is missing")
 	expectEqual(t, checks, 11)
-	expectEqual(t, loop.Time(), time.Second)
+	expectEqual(t, loop.Time().Sub(start), time.Second)
 }
 
 func TestCanceledContextEndsRun(t *testing.T) {

@@ -35,11 +35,14 @@ func AsBinary() SendOption {
 	return sendOption(func(o *sendOptions) { o.isBinary = true })
 }
 
+// TopicOption is the result of [WithTopic]. It is a [SendOption] and an option of [Application.OnMessage].
+type TopicOption struct{ topic string }
+
+func (o TopicOption) applyToSend(send *sendOptions) { send.topic = o.topic }
+
 // WithTopic sets the topic by which readers can filter the message: up to 255 ASCII letters, digits and "._-/:". A topic
 // requires a cluster.
-func WithTopic(topic string) SendOption {
-	return sendOption(func(o *sendOptions) { o.topic = topic })
-}
+func WithTopic(topic string) TopicOption { return TopicOption{topic} }
 
 // WithDestination makes [Node.Send] send a private text message, without a topic, to the named node. The message can be
 // lost. Send fails with reason NO_ROUTE if the node cannot find a route to the destination.

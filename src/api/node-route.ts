@@ -51,6 +51,8 @@ export function createRoutedMethods(
 
 /** Metadata key that names the node to which a call is addressed. */
 export const NODE_METADATA_KEY = 'peerster-node';
+/** Metadata key that names the network of a call. It is optional if the server has only one network. */
+export const NETWORK_METADATA_KEY = 'peerster-network';
 
 /** A route to a node in this process. */
 export class LocalNodeRoute implements NodeRoute {

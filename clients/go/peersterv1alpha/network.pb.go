@@ -518,68 +518,6 @@ func (ObstacleKind) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{6}
 }
 
-// A change in the state of an application, which follows the state of its node.
-type ApplicationLifecycle int32
-
-const (
-	// Default value. Indicates that the field is not set.
-	ApplicationLifecycle_APPLICATION_LIFECYCLE_UNSPECIFIED ApplicationLifecycle = 0
-	// The node is up, and a new instance of the application must start.
-	ApplicationLifecycle_APPLICATION_LIFECYCLE_STARTED ApplicationLifecycle = 1
-	// The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
-	// has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
-	ApplicationLifecycle_APPLICATION_LIFECYCLE_STOPPED ApplicationLifecycle = 2
-	// The node is paused. The application receives no messages or member changes, and must not run its timers.
-	ApplicationLifecycle_APPLICATION_LIFECYCLE_PAUSED ApplicationLifecycle = 3
-	// The node is no longer paused.
-	ApplicationLifecycle_APPLICATION_LIFECYCLE_RESUMED ApplicationLifecycle = 4
-)
-
-// Enum value maps for ApplicationLifecycle.
-var (
-	ApplicationLifecycle_name = map[int32]string{
-		0: "APPLICATION_LIFECYCLE_UNSPECIFIED",
-		1: "APPLICATION_LIFECYCLE_STARTED",
-		2: "APPLICATION_LIFECYCLE_STOPPED",
-		3: "APPLICATION_LIFECYCLE_PAUSED",
-		4: "APPLICATION_LIFECYCLE_RESUMED",
-	}
-	ApplicationLifecycle_value = map[string]int32{
-		"APPLICATION_LIFECYCLE_UNSPECIFIED": 0,
-		"APPLICATION_LIFECYCLE_STARTED":     1,
-		"APPLICATION_LIFECYCLE_STOPPED":     2,
-		"APPLICATION_LIFECYCLE_PAUSED":      3,
-		"APPLICATION_LIFECYCLE_RESUMED":     4,
-	}
-)
-
-func (x ApplicationLifecycle) Enum() *ApplicationLifecycle {
-	p := new(ApplicationLifecycle)
-	*p = x
-	return p
-}
-
-func (x ApplicationLifecycle) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (ApplicationLifecycle) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[7].Descriptor()
-}
-
-func (ApplicationLifecycle) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[7]
-}
-
-func (x ApplicationLifecycle) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use ApplicationLifecycle.Descriptor instead.
-func (ApplicationLifecycle) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
-}
-
 // The outcome of a private message or a download.
 type DeliveryStatus int32
 
@@ -653,11 +591,11 @@ func (x DeliveryStatus) String() string {
 }
 
 func (DeliveryStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[7].Descriptor()
 }
 
 func (DeliveryStatus) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[8]
+	return &file_peerster_v1alpha_network_proto_enumTypes[7]
 }
 
 func (x DeliveryStatus) Number() protoreflect.EnumNumber {
@@ -666,7 +604,7 @@ func (x DeliveryStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryStatus.Descriptor instead.
 func (DeliveryStatus) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
 }
 
 // The overall verdict of a run.
@@ -711,11 +649,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[9].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[9]
+	return &file_peerster_v1alpha_network_proto_enumTypes[8]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -724,7 +662,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
 }
 
 // A summary of a network's configuration and current state.
@@ -5659,47 +5597,45 @@ func (x *RunUntilResponse) GetTime() *durationpb.Duration {
 	return nil
 }
 
-// Request message for NetworkService.PollEventLoop.
-type PollEventLoopRequest struct {
+// Request message for NetworkService.RunEventLoop.
+type RunEventLoopRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the network. Can be empty if the server has exactly one network.
-	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	// Optional. The `loop_id` of the previous response. If empty, the server creates a loop, which stores the position of
-	// each application in its node's messages and member changes. A network keeps the 64 most recently polled loops.
-	LoopId string `protobuf:"bytes,2,opt,name=loop_id,json=loopId,proto3" json:"loop_id,omitempty"`
-	// Optional. The names of all nodes that run an application. A node that was not in the previous request produces a
-	// `started` event as soon as it is up. If the list is empty, the server deletes the loop, and the call only waits for
-	// the deadline.
-	Nodes []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// Required. The network time at which the call returns without an event. Events that are ready at exactly this time
-	// are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
-	// return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
-	// deadline is always in the past.
+	// Optional. The number of events that the client has taken from the front of its batch since its previous request.
+	// The server offers all other events again, so a client can discard its batch at any time.
+	ConsumedEventCount uint32 `protobuf:"varint,1,opt,name=consumed_event_count,json=consumedEventCount,proto3" json:"consumed_event_count,omitempty"`
+	// Optional. The timers that were created since the previous request.
+	NewTimers []*LoopTimer `protobuf:"bytes,2,rep,name=new_timers,json=newTimers,proto3" json:"new_timers,omitempty"`
+	// Optional. The timers that were canceled since the previous request. The client must ignore any further event for
+	// these timers.
+	CanceledTimerIds []uint32 `protobuf:"varint,3,rep,packed,name=canceled_timer_ids,json=canceledTimerIds,proto3" json:"canceled_timer_ids,omitempty"`
+	// Optional. The operation to perform. If unset, the response reports only the state of the network.
 	//
-	// In real time, a deadline can pass while the request is in transit. Each node can therefore still return one message
-	// or member change for each deadline that is in the past but not negative.
-	Deadline *durationpb.Duration `protobuf:"bytes,4,opt,name=deadline,proto3" json:"deadline,omitempty"`
-	// Optional. The number of events that the client has received from this loop. If the previous response was lost, for
-	// example because the call was canceled, the server returns its event again.
-	EventCount    uint64 `protobuf:"varint,5,opt,name=event_count,json=eventCount,proto3" json:"event_count,omitempty"`
+	// Types that are valid to be assigned to Action:
+	//
+	//	*RunEventLoopRequest_Open
+	//	*RunEventLoopRequest_Start
+	//	*RunEventLoopRequest_Next
+	//	*RunEventLoopRequest_Call
+	//	*RunEventLoopRequest_Interrupt
+	Action        isRunEventLoopRequest_Action `protobuf_oneof:"action"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *PollEventLoopRequest) Reset() {
-	*x = PollEventLoopRequest{}
+func (x *RunEventLoopRequest) Reset() {
+	*x = RunEventLoopRequest{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PollEventLoopRequest) String() string {
+func (x *RunEventLoopRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*PollEventLoopRequest) ProtoMessage() {}
+func (*RunEventLoopRequest) ProtoMessage() {}
 
-func (x *PollEventLoopRequest) ProtoReflect() protoreflect.Message {
+func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -5711,145 +5647,428 @@ func (x *PollEventLoopRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use PollEventLoopRequest.ProtoReflect.Descriptor instead.
-func (*PollEventLoopRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RunEventLoopRequest.ProtoReflect.Descriptor instead.
+func (*RunEventLoopRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
 }
 
-func (x *PollEventLoopRequest) GetNetwork() string {
+func (x *RunEventLoopRequest) GetConsumedEventCount() uint32 {
+	if x != nil {
+		return x.ConsumedEventCount
+	}
+	return 0
+}
+
+func (x *RunEventLoopRequest) GetNewTimers() []*LoopTimer {
+	if x != nil {
+		return x.NewTimers
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetCanceledTimerIds() []uint32 {
+	if x != nil {
+		return x.CanceledTimerIds
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetAction() isRunEventLoopRequest_Action {
+	if x != nil {
+		return x.Action
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetOpen() *OpenLoop {
+	if x != nil {
+		if x, ok := x.Action.(*RunEventLoopRequest_Open); ok {
+			return x.Open
+		}
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetStart() *StartApplications {
+	if x != nil {
+		if x, ok := x.Action.(*RunEventLoopRequest_Start); ok {
+			return x.Start
+		}
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetNext() *NextEvents {
+	if x != nil {
+		if x, ok := x.Action.(*RunEventLoopRequest_Next); ok {
+			return x.Next
+		}
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetCall() *HandlerCall {
+	if x != nil {
+		if x, ok := x.Action.(*RunEventLoopRequest_Call); ok {
+			return x.Call
+		}
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetInterrupt() bool {
+	if x != nil {
+		if x, ok := x.Action.(*RunEventLoopRequest_Interrupt); ok {
+			return x.Interrupt
+		}
+	}
+	return false
+}
+
+type isRunEventLoopRequest_Action interface {
+	isRunEventLoopRequest_Action()
+}
+
+type RunEventLoopRequest_Open struct {
+	// Creates the loop. Required in the first request, and invalid in all others.
+	Open *OpenLoop `protobuf:"bytes,4,opt,name=open,proto3,oneof"`
+}
+
+type RunEventLoopRequest_Start struct {
+	// Selects nodes to run an application on.
+	Start *StartApplications `protobuf:"bytes,5,opt,name=start,proto3,oneof"`
+}
+
+type RunEventLoopRequest_Next struct {
+	// Requests a new batch of events.
+	Next *NextEvents `protobuf:"bytes,6,opt,name=next,proto3,oneof"`
+}
+
+type RunEventLoopRequest_Call struct {
+	// Makes an API call on behalf of the running handler.
+	Call *HandlerCall `protobuf:"bytes,7,opt,name=call,proto3,oneof"`
+}
+
+type RunEventLoopRequest_Interrupt struct {
+	// Makes the pending `next` request respond without waiting any longer. If none is pending, the next one is affected.
+	// This is the only action that takes effect before the previous response is sent. All other fields must be unset.
+	Interrupt bool `protobuf:"varint,8,opt,name=interrupt,proto3,oneof"`
+}
+
+func (*RunEventLoopRequest_Open) isRunEventLoopRequest_Action() {}
+
+func (*RunEventLoopRequest_Start) isRunEventLoopRequest_Action() {}
+
+func (*RunEventLoopRequest_Next) isRunEventLoopRequest_Action() {}
+
+func (*RunEventLoopRequest_Call) isRunEventLoopRequest_Action() {}
+
+func (*RunEventLoopRequest_Interrupt) isRunEventLoopRequest_Action() {}
+
+// The options of an event loop.
+type OpenLoop struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the network. Can be empty if the server has exactly one network.
+	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
+	// Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
+	// is drawn from the seed, and stays the same when the node restarts.
+	ClockSkew     *durationpb.Duration `protobuf:"bytes,2,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenLoop) Reset() {
+	*x = OpenLoop{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenLoop) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenLoop) ProtoMessage() {}
+
+func (x *OpenLoop) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenLoop.ProtoReflect.Descriptor instead.
+func (*OpenLoop) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *OpenLoop) GetNetwork() string {
 	if x != nil {
 		return x.Network
 	}
 	return ""
 }
 
-func (x *PollEventLoopRequest) GetLoopId() string {
+func (x *OpenLoop) GetClockSkew() *durationpb.Duration {
 	if x != nil {
-		return x.LoopId
+		return x.ClockSkew
 	}
-	return ""
+	return nil
 }
 
-func (x *PollEventLoopRequest) GetNodes() []string {
+// The nodes that run one application. Each node produces a `started` event whenever it comes up.
+type StartApplications struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The client's ID for the function that creates the application.
+	FactoryId uint32 `protobuf:"varint,1,opt,name=factory_id,json=factoryId,proto3" json:"factory_id,omitempty"`
+	// Required. The nodes, which must not run an application of this loop yet. `all` and glob patterns also select nodes
+	// that are added later.
+	Nodes         *NodeSelection `protobuf:"bytes,2,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StartApplications) Reset() {
+	*x = StartApplications{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartApplications) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartApplications) ProtoMessage() {}
+
+func (x *StartApplications) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartApplications.ProtoReflect.Descriptor instead.
+func (*StartApplications) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *StartApplications) GetFactoryId() uint32 {
+	if x != nil {
+		return x.FactoryId
+	}
+	return 0
+}
+
+func (x *StartApplications) GetNodes() *NodeSelection {
 	if x != nil {
 		return x.Nodes
 	}
 	return nil
 }
 
-func (x *PollEventLoopRequest) GetDeadline() *durationpb.Duration {
+// A request for a batch of events.
+type NextEvents struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. If true, the network runs until an event is ready. If false, the batch contains only starts, stops and the
+	// rest of the current round. A run begins with such a request, so that it checks its condition before time passes.
+	Wait bool `protobuf:"varint,1,opt,name=wait,proto3" json:"wait,omitempty"`
+	// Optional. The network time at which the run ends. Events at exactly this time still belong to the run.
+	Deadline *durationpb.Duration `protobuf:"bytes,2,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	// Optional. True if the run has a condition. The server then waits at most 100 ms if the condition can change without
+	// an event: in real time, if `condition_read_clock` is set, or if the network has received another API call since the
+	// previous response.
+	HasCondition bool `protobuf:"varint,3,opt,name=has_condition,json=hasCondition,proto3" json:"has_condition,omitempty"`
+	// Optional. True if the latest evaluation of the condition has read the clock.
+	ConditionReadClock bool `protobuf:"varint,4,opt,name=condition_read_clock,json=conditionReadClock,proto3" json:"condition_read_clock,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *NextEvents) Reset() {
+	*x = NextEvents{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NextEvents) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NextEvents) ProtoMessage() {}
+
+func (x *NextEvents) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NextEvents.ProtoReflect.Descriptor instead.
+func (*NextEvents) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *NextEvents) GetWait() bool {
+	if x != nil {
+		return x.Wait
+	}
+	return false
+}
+
+func (x *NextEvents) GetDeadline() *durationpb.Duration {
 	if x != nil {
 		return x.Deadline
 	}
 	return nil
 }
 
-func (x *PollEventLoopRequest) GetEventCount() uint64 {
+func (x *NextEvents) GetHasCondition() bool {
 	if x != nil {
-		return x.EventCount
+		return x.HasCondition
+	}
+	return false
+}
+
+func (x *NextEvents) GetConditionReadClock() bool {
+	if x != nil {
+		return x.ConditionReadClock
+	}
+	return false
+}
+
+// A timer of an event loop.
+type LoopTimer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The client's ID for the timer. Timers that are due at the same time fire in ascending order of their IDs.
+	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Optional. The application that owns the timer. If 0, the timer is a task of its own.
+	TaskId uint32 `protobuf:"varint,2,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// Required. The network time of the first event.
+	DueTime *durationpb.Duration `protobuf:"bytes,3,opt,name=due_time,json=dueTime,proto3" json:"due_time,omitempty"`
+	// Optional. The interval of a periodic timer. Missed events are combined into one event.
+	Interval *durationpb.Duration `protobuf:"bytes,4,opt,name=interval,proto3" json:"interval,omitempty"`
+	// Optional. A description of the timer's callback for error messages, such as "the timer tick of n1".
+	Handler       string `protobuf:"bytes,5,opt,name=handler,proto3" json:"handler,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoopTimer) Reset() {
+	*x = LoopTimer{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoopTimer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoopTimer) ProtoMessage() {}
+
+func (x *LoopTimer) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoopTimer.ProtoReflect.Descriptor instead.
+func (*LoopTimer) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *LoopTimer) GetId() uint32 {
+	if x != nil {
+		return x.Id
 	}
 	return 0
 }
 
-// Response message for NetworkService.PollEventLoop.
-type PollEventLoopResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The value to pass as `loop_id` in the next request. Empty if the request listed no nodes.
-	LoopId string `protobuf:"bytes,1,opt,name=loop_id,json=loopId,proto3" json:"loop_id,omitempty"`
-	// The network time when the call returned.
-	Time *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	// The next event. Unset if the deadline was reached first.
-	Event         *ApplicationEvent `protobuf:"bytes,3,opt,name=event,proto3" json:"event,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *PollEventLoopResponse) Reset() {
-	*x = PollEventLoopResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *PollEventLoopResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*PollEventLoopResponse) ProtoMessage() {}
-
-func (x *PollEventLoopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+func (x *LoopTimer) GetTaskId() uint32 {
 	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
+		return x.TaskId
 	}
-	return mi.MessageOf(x)
+	return 0
 }
 
-// Deprecated: Use PollEventLoopResponse.ProtoReflect.Descriptor instead.
-func (*PollEventLoopResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
-}
-
-func (x *PollEventLoopResponse) GetLoopId() string {
+func (x *LoopTimer) GetDueTime() *durationpb.Duration {
 	if x != nil {
-		return x.LoopId
+		return x.DueTime
+	}
+	return nil
+}
+
+func (x *LoopTimer) GetInterval() *durationpb.Duration {
+	if x != nil {
+		return x.Interval
+	}
+	return nil
+}
+
+func (x *LoopTimer) GetHandler() string {
+	if x != nil {
+		return x.Handler
 	}
 	return ""
 }
 
-func (x *PollEventLoopResponse) GetTime() *durationpb.Duration {
-	if x != nil {
-		return x.Time
-	}
-	return nil
-}
-
-func (x *PollEventLoopResponse) GetEvent() *ApplicationEvent {
-	if x != nil {
-		return x.Event
-	}
-	return nil
-}
-
-// An event for the application that runs on a node.
-type ApplicationEvent struct {
+// An API call that a handler makes to the loop's network or to one of its nodes.
+type HandlerCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the node.
-	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// The details of the event.
-	//
-	// Types that are valid to be assigned to Payload:
-	//
-	//	*ApplicationEvent_Lifecycle
-	//	*ApplicationEvent_Message
-	//	*ApplicationEvent_MemberSnapshot
-	//	*ApplicationEvent_MemberChange
-	Payload isApplicationEvent_Payload `protobuf_oneof:"payload"`
-	// True if the node runs with membership. Set only with APPLICATION_LIFECYCLE_STARTED.
-	HasMembership bool `protobuf:"varint,6,opt,name=has_membership,json=hasMembership,proto3" json:"has_membership,omitempty"`
+	// Required. The task of the event that is being handled.
+	TaskId uint32 `protobuf:"varint,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// Required. The path of a unary method, DownloadFile or SearchFiles, such as "/peerster.v1.NodeService/SendMessage".
+	Method string `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`
+	// The value of the `peerster-node` metadata. Required for NodeService methods.
+	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	// Optional. The encoded request message.
+	Request []byte `protobuf:"bytes,4,opt,name=request,proto3" json:"request,omitempty"`
+	// Optional. The network time that may pass until the call fails with DEADLINE_EXCEEDED.
+	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// Optional. A description of the handler for error messages, such as "the message handler receive of n1".
+	Handler       string `protobuf:"bytes,6,opt,name=handler,proto3" json:"handler,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ApplicationEvent) Reset() {
-	*x = ApplicationEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+func (x *HandlerCall) Reset() {
+	*x = HandlerCall{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ApplicationEvent) String() string {
+func (x *HandlerCall) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ApplicationEvent) ProtoMessage() {}
+func (*HandlerCall) ProtoMessage() {}
 
-func (x *ApplicationEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+func (x *HandlerCall) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5860,100 +6079,783 @@ func (x *ApplicationEvent) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ApplicationEvent.ProtoReflect.Descriptor instead.
-func (*ApplicationEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+// Deprecated: Use HandlerCall.ProtoReflect.Descriptor instead.
+func (*HandlerCall) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
 }
 
-func (x *ApplicationEvent) GetNode() string {
+func (x *HandlerCall) GetTaskId() uint32 {
+	if x != nil {
+		return x.TaskId
+	}
+	return 0
+}
+
+func (x *HandlerCall) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *HandlerCall) GetNode() string {
 	if x != nil {
 		return x.Node
 	}
 	return ""
 }
 
-func (x *ApplicationEvent) GetPayload() isApplicationEvent_Payload {
+func (x *HandlerCall) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *HandlerCall) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
+func (x *HandlerCall) GetHandler() string {
+	if x != nil {
+		return x.Handler
+	}
+	return ""
+}
+
+// Response message for NetworkService.RunEventLoop.
+type RunEventLoopResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The state of the network when the response was sent.
+	State *NetworkState `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// If set, these events replace the client's batch. Always set for a `next` request that succeeds. Set for a `call`
+	// request if the task is suspended or the state of a node has changed.
+	Batch *LoopEventBatch `protobuf:"bytes,2,opt,name=batch,proto3" json:"batch,omitempty"`
+	// The outcome of the action. If it is unset for a `call` request, the task is suspended, and its next event is
+	// `resumed` or `stopped`.
+	//
+	// Types that are valid to be assigned to Outcome:
+	//
+	//	*RunEventLoopResponse_Opened
+	//	*RunEventLoopResponse_Result
+	//	*RunEventLoopResponse_DeadlineReached
+	//	*RunEventLoopResponse_Livelock
+	//	*RunEventLoopResponse_Error
+	Outcome       isRunEventLoopResponse_Outcome `protobuf_oneof:"outcome"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunEventLoopResponse) Reset() {
+	*x = RunEventLoopResponse{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunEventLoopResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunEventLoopResponse) ProtoMessage() {}
+
+func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunEventLoopResponse.ProtoReflect.Descriptor instead.
+func (*RunEventLoopResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *RunEventLoopResponse) GetState() *NetworkState {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *RunEventLoopResponse) GetBatch() *LoopEventBatch {
+	if x != nil {
+		return x.Batch
+	}
+	return nil
+}
+
+func (x *RunEventLoopResponse) GetOutcome() isRunEventLoopResponse_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
+func (x *RunEventLoopResponse) GetOpened() *LoopOpened {
+	if x != nil {
+		if x, ok := x.Outcome.(*RunEventLoopResponse_Opened); ok {
+			return x.Opened
+		}
+	}
+	return nil
+}
+
+func (x *RunEventLoopResponse) GetResult() *CallResult {
+	if x != nil {
+		if x, ok := x.Outcome.(*RunEventLoopResponse_Result); ok {
+			return x.Result
+		}
+	}
+	return nil
+}
+
+func (x *RunEventLoopResponse) GetDeadlineReached() bool {
+	if x != nil {
+		if x, ok := x.Outcome.(*RunEventLoopResponse_DeadlineReached); ok {
+			return x.DeadlineReached
+		}
+	}
+	return false
+}
+
+func (x *RunEventLoopResponse) GetLivelock() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*RunEventLoopResponse_Livelock); ok {
+			return x.Livelock
+		}
+	}
+	return ""
+}
+
+func (x *RunEventLoopResponse) GetError() *CallError {
+	if x != nil {
+		if x, ok := x.Outcome.(*RunEventLoopResponse_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+type isRunEventLoopResponse_Outcome interface {
+	isRunEventLoopResponse_Outcome()
+}
+
+type RunEventLoopResponse_Opened struct {
+	// The loop was created.
+	Opened *LoopOpened `protobuf:"bytes,3,opt,name=opened,proto3,oneof"`
+}
+
+type RunEventLoopResponse_Result struct {
+	// The call has completed, and the handler continues.
+	Result *CallResult `protobuf:"bytes,4,opt,name=result,proto3,oneof"`
+}
+
+type RunEventLoopResponse_DeadlineReached struct {
+	// The run has reached its deadline, and the batch is empty.
+	DeadlineReached bool `protobuf:"varint,5,opt,name=deadline_reached,json=deadlineReached,proto3,oneof"`
+}
+
+type RunEventLoopResponse_Livelock struct {
+	// The handlers keep producing events while virtual time stands still. The value is an error message that names the
+	// most active handler.
+	Livelock string `protobuf:"bytes,6,opt,name=livelock,proto3,oneof"`
+}
+
+type RunEventLoopResponse_Error struct {
+	// The action has failed. The reason is UNKNOWN_NODE or INVALID_STATE for `start`, and RESUME_TOKEN_EXPIRED for
+	// `next` if a node has discarded a message that its application has not received.
+	Error *CallError `protobuf:"bytes,7,opt,name=error,proto3,oneof"`
+}
+
+func (*RunEventLoopResponse_Opened) isRunEventLoopResponse_Outcome() {}
+
+func (*RunEventLoopResponse_Result) isRunEventLoopResponse_Outcome() {}
+
+func (*RunEventLoopResponse_DeadlineReached) isRunEventLoopResponse_Outcome() {}
+
+func (*RunEventLoopResponse_Livelock) isRunEventLoopResponse_Outcome() {}
+
+func (*RunEventLoopResponse_Error) isRunEventLoopResponse_Outcome() {}
+
+// The state that a client needs to keep the clock and the batch of an event loop current.
+//
+// While a network has an event loop, every call that can change this state also returns it in the trailer
+// `peerster-network-state-bin`.
+type NetworkState struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An identifier that is unique across all networks and servers.
+	NetworkId string `protobuf:"bytes,1,opt,name=network_id,json=networkId,proto3" json:"network_id,omitempty"`
+	// The network time.
+	Time *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	// A counter that increases whenever a node is added or changes its state. If a trailer reports a higher count than the
+	// latest batch did, the client must request a new batch.
+	NodeChangeCount uint32 `protobuf:"varint,3,opt,name=node_change_count,json=nodeChangeCount,proto3" json:"node_change_count,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *NetworkState) Reset() {
+	*x = NetworkState{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NetworkState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NetworkState) ProtoMessage() {}
+
+func (x *NetworkState) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NetworkState.ProtoReflect.Descriptor instead.
+func (*NetworkState) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *NetworkState) GetNetworkId() string {
+	if x != nil {
+		return x.NetworkId
+	}
+	return ""
+}
+
+func (x *NetworkState) GetTime() *durationpb.Duration {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *NetworkState) GetNodeChangeCount() uint32 {
+	if x != nil {
+		return x.NodeChangeCount
+	}
+	return 0
+}
+
+// The properties of an event loop's network.
+type LoopOpened struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The seed of the network.
+	Seed uint64 `protobuf:"varint,1,opt,name=seed,proto3" json:"seed,omitempty"`
+	// The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock.
+	VirtualStartTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=virtual_start_time,json=virtualStartTime,proto3" json:"virtual_start_time,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *LoopOpened) Reset() {
+	*x = LoopOpened{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoopOpened) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoopOpened) ProtoMessage() {}
+
+func (x *LoopOpened) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoopOpened.ProtoReflect.Descriptor instead.
+func (*LoopOpened) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *LoopOpened) GetSeed() uint64 {
+	if x != nil {
+		return x.Seed
+	}
+	return 0
+}
+
+func (x *LoopOpened) GetVirtualStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.VirtualStartTime
+	}
+	return nil
+}
+
+// The result of a HandlerCall.
+type CallResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The encoded response messages. A unary call that succeeds has exactly one.
+	Responses [][]byte `protobuf:"bytes,1,rep,name=responses,proto3" json:"responses,omitempty"`
+	// The error with which the call ended, if any.
+	Error         *CallError `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallResult) Reset() {
+	*x = CallResult{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallResult) ProtoMessage() {}
+
+func (x *CallResult) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
+func (*CallResult) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *CallResult) GetResponses() [][]byte {
+	if x != nil {
+		return x.Responses
+	}
+	return nil
+}
+
+func (x *CallResult) GetError() *CallError {
+	if x != nil {
+		return x.Error
+	}
+	return nil
+}
+
+// The status of a failed operation, as gRPC would report it.
+type CallError struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The gRPC status code.
+	Code int32 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
+	// The error message.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The value of the trailer `grpc-status-details-bin`, which is an encoded google.rpc.Status. Can be empty.
+	Details       []byte `protobuf:"bytes,3,opt,name=details,proto3" json:"details,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallError) Reset() {
+	*x = CallError{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallError) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallError) ProtoMessage() {}
+
+func (x *CallError) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallError.ProtoReflect.Descriptor instead.
+func (*CallError) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *CallError) GetCode() int32 {
+	if x != nil {
+		return x.Code
+	}
+	return 0
+}
+
+func (x *CallError) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *CallError) GetDetails() []byte {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+// The next events of an event loop.
+type LoopEventBatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The events, in the order in which the client must handle them. Starts and stops come first.
+	Events        []*LoopEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoopEventBatch) Reset() {
+	*x = LoopEventBatch{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoopEventBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoopEventBatch) ProtoMessage() {}
+
+func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoopEventBatch.ProtoReflect.Descriptor instead.
+func (*LoopEventBatch) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *LoopEventBatch) GetEvents() []*LoopEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+// An event for a task. A task is one instance of an application, or a timer that belongs to no application.
+type LoopEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The server's ID for the task. The client must ignore the events of applications that it does not run.
+	TaskId uint32 `protobuf:"varint,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// The details of the event.
+	//
+	// Types that are valid to be assigned to Payload:
+	//
+	//	*LoopEvent_Started
+	//	*LoopEvent_Stopped
+	//	*LoopEvent_Resumed
+	//	*LoopEvent_TimerId
+	//	*LoopEvent_Message
+	//	*LoopEvent_MemberSnapshot
+	//	*LoopEvent_MemberChange
+	//	*LoopEvent_CaughtUp
+	Payload       isLoopEvent_Payload `protobuf_oneof:"payload"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoopEvent) Reset() {
+	*x = LoopEvent{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoopEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoopEvent) ProtoMessage() {}
+
+func (x *LoopEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoopEvent.ProtoReflect.Descriptor instead.
+func (*LoopEvent) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *LoopEvent) GetTaskId() uint32 {
+	if x != nil {
+		return x.TaskId
+	}
+	return 0
+}
+
+func (x *LoopEvent) GetPayload() isLoopEvent_Payload {
 	if x != nil {
 		return x.Payload
 	}
 	return nil
 }
 
-func (x *ApplicationEvent) GetLifecycle() ApplicationLifecycle {
+func (x *LoopEvent) GetStarted() *ApplicationStarted {
 	if x != nil {
-		if x, ok := x.Payload.(*ApplicationEvent_Lifecycle); ok {
-			return x.Lifecycle
+		if x, ok := x.Payload.(*LoopEvent_Started); ok {
+			return x.Started
 		}
 	}
-	return ApplicationLifecycle_APPLICATION_LIFECYCLE_UNSPECIFIED
+	return nil
 }
 
-func (x *ApplicationEvent) GetMessage() *peersterv1.NodeMessage {
+func (x *LoopEvent) GetStopped() bool {
 	if x != nil {
-		if x, ok := x.Payload.(*ApplicationEvent_Message); ok {
+		if x, ok := x.Payload.(*LoopEvent_Stopped); ok {
+			return x.Stopped
+		}
+	}
+	return false
+}
+
+func (x *LoopEvent) GetResumed() *CallResult {
+	if x != nil {
+		if x, ok := x.Payload.(*LoopEvent_Resumed); ok {
+			return x.Resumed
+		}
+	}
+	return nil
+}
+
+func (x *LoopEvent) GetTimerId() uint32 {
+	if x != nil {
+		if x, ok := x.Payload.(*LoopEvent_TimerId); ok {
+			return x.TimerId
+		}
+	}
+	return 0
+}
+
+func (x *LoopEvent) GetMessage() *peersterv1.NodeMessage {
+	if x != nil {
+		if x, ok := x.Payload.(*LoopEvent_Message); ok {
 			return x.Message
 		}
 	}
 	return nil
 }
 
-func (x *ApplicationEvent) GetMemberSnapshot() *peersterv1.MemberSnapshot {
+func (x *LoopEvent) GetMemberSnapshot() *peersterv1.MemberSnapshot {
 	if x != nil {
-		if x, ok := x.Payload.(*ApplicationEvent_MemberSnapshot); ok {
+		if x, ok := x.Payload.(*LoopEvent_MemberSnapshot); ok {
 			return x.MemberSnapshot
 		}
 	}
 	return nil
 }
 
-func (x *ApplicationEvent) GetMemberChange() *peersterv1.MemberChange {
+func (x *LoopEvent) GetMemberChange() *peersterv1.MemberChange {
 	if x != nil {
-		if x, ok := x.Payload.(*ApplicationEvent_MemberChange); ok {
+		if x, ok := x.Payload.(*LoopEvent_MemberChange); ok {
 			return x.MemberChange
 		}
 	}
 	return nil
 }
 
-func (x *ApplicationEvent) GetHasMembership() bool {
+func (x *LoopEvent) GetCaughtUp() *peersterv1.CaughtUp {
+	if x != nil {
+		if x, ok := x.Payload.(*LoopEvent_CaughtUp); ok {
+			return x.CaughtUp
+		}
+	}
+	return nil
+}
+
+type isLoopEvent_Payload interface {
+	isLoopEvent_Payload()
+}
+
+type LoopEvent_Started struct {
+	// A node is up, and a new instance of its application must start.
+	Started *ApplicationStarted `protobuf:"bytes,2,opt,name=started,proto3,oneof"`
+}
+
+type LoopEvent_Stopped struct {
+	// The node was killed, shut down or removed. The task's timers, events and pending call are discarded.
+	Stopped bool `protobuf:"varint,3,opt,name=stopped,proto3,oneof"`
+}
+
+type LoopEvent_Resumed struct {
+	// The call that suspended the task has completed, and the handler continues.
+	Resumed *CallResult `protobuf:"bytes,4,opt,name=resumed,proto3,oneof"`
+}
+
+type LoopEvent_TimerId struct {
+	// The timer with this ID is due.
+	TimerId uint32 `protobuf:"varint,5,opt,name=timer_id,json=timerId,proto3,oneof"`
+}
+
+type LoopEvent_Message struct {
+	// The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
+	// entry in the log.
+	Message *peersterv1.NodeMessage `protobuf:"bytes,6,opt,name=message,proto3,oneof"`
+}
+
+type LoopEvent_MemberSnapshot struct {
+	// All members that the node lists. If the node runs with membership, a snapshot follows each start.
+	MemberSnapshot *peersterv1.MemberSnapshot `protobuf:"bytes,7,opt,name=member_snapshot,json=memberSnapshot,proto3,oneof"`
+}
+
+type LoopEvent_MemberChange struct {
+	// A change to one member since the previous snapshot or change.
+	MemberChange *peersterv1.MemberChange `protobuf:"bytes,8,opt,name=member_change,json=memberChange,proto3,oneof"`
+}
+
+type LoopEvent_CaughtUp struct {
+	// The application has received the node's log, including what the node was missing from its reachable neighbors.
+	// Sent once after each start.
+	CaughtUp *peersterv1.CaughtUp `protobuf:"bytes,9,opt,name=caught_up,json=caughtUp,proto3,oneof"`
+}
+
+func (*LoopEvent_Started) isLoopEvent_Payload() {}
+
+func (*LoopEvent_Stopped) isLoopEvent_Payload() {}
+
+func (*LoopEvent_Resumed) isLoopEvent_Payload() {}
+
+func (*LoopEvent_TimerId) isLoopEvent_Payload() {}
+
+func (*LoopEvent_Message) isLoopEvent_Payload() {}
+
+func (*LoopEvent_MemberSnapshot) isLoopEvent_Payload() {}
+
+func (*LoopEvent_MemberChange) isLoopEvent_Payload() {}
+
+func (*LoopEvent_CaughtUp) isLoopEvent_Payload() {}
+
+// The properties of a new instance of an application.
+type ApplicationStarted struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The `factory_id` of the StartApplications action that selected the node.
+	FactoryId uint32 `protobuf:"varint,2,opt,name=factory_id,json=factoryId,proto3" json:"factory_id,omitempty"`
+	// True if the node runs with membership.
+	HasMembership bool `protobuf:"varint,3,opt,name=has_membership,json=hasMembership,proto3" json:"has_membership,omitempty"`
+	// The seed for the instance's random number generator. It consists of the network's seed, the node's name and the
+	// number of starts.
+	RandomSeed string `protobuf:"bytes,4,opt,name=random_seed,json=randomSeed,proto3" json:"random_seed,omitempty"`
+	// The amount by which the instance's clock is ahead of the true time, in microseconds. Negative if it is behind.
+	ClockOffsetMicros int64 `protobuf:"zigzag64,5,opt,name=clock_offset_micros,json=clockOffsetMicros,proto3" json:"clock_offset_micros,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *ApplicationStarted) Reset() {
+	*x = ApplicationStarted{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplicationStarted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplicationStarted) ProtoMessage() {}
+
+func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplicationStarted.ProtoReflect.Descriptor instead.
+func (*ApplicationStarted) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *ApplicationStarted) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *ApplicationStarted) GetFactoryId() uint32 {
+	if x != nil {
+		return x.FactoryId
+	}
+	return 0
+}
+
+func (x *ApplicationStarted) GetHasMembership() bool {
 	if x != nil {
 		return x.HasMembership
 	}
 	return false
 }
 
-type isApplicationEvent_Payload interface {
-	isApplicationEvent_Payload()
+func (x *ApplicationStarted) GetRandomSeed() string {
+	if x != nil {
+		return x.RandomSeed
+	}
+	return ""
 }
 
-type ApplicationEvent_Lifecycle struct {
-	// The application must start, stop, pause or resume.
-	Lifecycle ApplicationLifecycle `protobuf:"varint,2,opt,name=lifecycle,proto3,enum=peerster.v1alpha.ApplicationLifecycle,oneof"`
+func (x *ApplicationStarted) GetClockOffsetMicros() int64 {
+	if x != nil {
+		return x.ClockOffsetMicros
+	}
+	return 0
 }
-
-type ApplicationEvent_Message struct {
-	// The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
-	// entry in the log.
-	Message *peersterv1.NodeMessage `protobuf:"bytes,3,opt,name=message,proto3,oneof"`
-}
-
-type ApplicationEvent_MemberSnapshot struct {
-	// All members that the node lists. If the node runs with membership, a snapshot follows each start.
-	MemberSnapshot *peersterv1.MemberSnapshot `protobuf:"bytes,4,opt,name=member_snapshot,json=memberSnapshot,proto3,oneof"`
-}
-
-type ApplicationEvent_MemberChange struct {
-	// A change to one member since the previous snapshot or change.
-	MemberChange *peersterv1.MemberChange `protobuf:"bytes,5,opt,name=member_change,json=memberChange,proto3,oneof"`
-}
-
-func (*ApplicationEvent_Lifecycle) isApplicationEvent_Payload() {}
-
-func (*ApplicationEvent_Message) isApplicationEvent_Payload() {}
-
-func (*ApplicationEvent_MemberSnapshot) isApplicationEvent_Payload() {}
-
-func (*ApplicationEvent_MemberChange) isApplicationEvent_Payload() {}
 
 // Request message for NetworkService.SetSpeed.
 type SetSpeedRequest struct {
@@ -5969,7 +6871,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6883,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6896,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -6020,7 +6922,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6032,7 +6934,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6045,7 +6947,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -6062,7 +6964,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6074,7 +6976,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6087,7 +6989,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -6117,7 +7019,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6129,7 +7031,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6142,7 +7044,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -6179,7 +7081,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6191,7 +7093,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6204,7 +7106,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -6258,7 +7160,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6270,7 +7172,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6283,7 +7185,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -6341,7 +7243,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6353,7 +7255,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6366,7 +7268,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -6463,7 +7365,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6475,7 +7377,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6488,7 +7390,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -6526,7 +7428,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6538,7 +7440,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6551,7 +7453,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -6713,7 +7615,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6725,7 +7627,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6738,7 +7640,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -6781,7 +7683,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6793,7 +7695,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6806,7 +7708,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -6861,7 +7763,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6873,7 +7775,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6886,7 +7788,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -6930,7 +7832,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6942,7 +7844,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6955,7 +7857,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -6985,7 +7887,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6997,7 +7899,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7010,7 +7912,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -7042,7 +7944,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7054,7 +7956,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7067,7 +7969,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -7116,7 +8018,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7128,7 +8030,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7141,7 +8043,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -7217,7 +8119,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7229,7 +8131,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7242,7 +8144,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -7291,7 +8193,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7303,7 +8205,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7316,7 +8218,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -7362,7 +8264,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7374,7 +8276,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7387,7 +8289,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -7424,7 +8326,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7436,7 +8338,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7449,7 +8351,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -7494,7 +8396,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7506,7 +8408,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7519,7 +8421,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -7606,7 +8508,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7618,7 +8520,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7631,7 +8533,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -7694,7 +8596,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7706,7 +8608,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7719,7 +8621,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -7800,7 +8702,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7812,7 +8714,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7825,7 +8727,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -7899,7 +8801,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7911,7 +8813,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7924,7 +8826,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -8005,7 +8907,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8017,7 +8919,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8030,7 +8932,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -8067,7 +8969,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8079,7 +8981,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8092,7 +8994,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -8130,7 +9032,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8142,7 +9044,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8155,7 +9057,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -8215,7 +9117,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8227,7 +9129,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8240,7 +9142,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -8284,7 +9186,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8296,7 +9198,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8309,7 +9211,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -8365,7 +9267,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8377,7 +9279,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8390,7 +9292,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -8433,7 +9335,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8445,7 +9347,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8458,7 +9360,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -8481,7 +9383,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8493,7 +9395,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8506,7 +9408,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -8542,7 +9444,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8554,7 +9456,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8567,7 +9469,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -8618,7 +9520,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8630,7 +9532,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8643,7 +9545,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -8707,7 +9609,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8719,7 +9621,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8732,7 +9634,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -8804,7 +9706,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8816,7 +9718,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8829,7 +9731,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -8865,7 +9767,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8877,7 +9779,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8890,7 +9792,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -8987,7 +9889,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8999,7 +9901,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9012,7 +9914,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -9189,7 +10091,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9201,7 +10103,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9214,7 +10116,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -9266,7 +10168,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9278,7 +10180,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9291,7 +10193,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -9319,7 +10221,7 @@ type GetFailureReportRequest struct {
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9331,7 +10233,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9344,7 +10246,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -9365,7 +10267,7 @@ type GetFailureReportResponse struct {
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9377,7 +10279,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9390,7 +10292,7 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
@@ -9411,7 +10313,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9423,7 +10325,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9436,7 +10338,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -9460,7 +10362,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9472,7 +10374,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9485,7 +10387,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -9522,7 +10424,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9534,7 +10436,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9547,7 +10449,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -9926,26 +10828,92 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\tcondition\"f\n" +
 	"\x10RunUntilResponse\x12#\n" +
 	"\rcondition_met\x18\x01 \x01(\bR\fconditionMet\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\xb7\x01\n" +
-	"\x14PollEventLoopRequest\x12\x18\n" +
-	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x17\n" +
-	"\aloop_id\x18\x02 \x01(\tR\x06loopId\x12\x14\n" +
-	"\x05nodes\x18\x03 \x03(\tR\x05nodes\x125\n" +
-	"\bdeadline\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bdeadline\x12\x1f\n" +
-	"\vevent_count\x18\x05 \x01(\x04R\n" +
-	"eventCount\"\x99\x01\n" +
-	"\x15PollEventLoopResponse\x12\x17\n" +
-	"\aloop_id\x18\x01 \x01(\tR\x06loopId\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x128\n" +
-	"\x05event\x18\x03 \x01(\v2\".peerster.v1alpha.ApplicationEventR\x05event\"\xe0\x02\n" +
-	"\x10ApplicationEvent\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\x12F\n" +
-	"\tlifecycle\x18\x02 \x01(\x0e2&.peerster.v1alpha.ApplicationLifecycleH\x00R\tlifecycle\x124\n" +
-	"\amessage\x18\x03 \x01(\v2\x18.peerster.v1.NodeMessageH\x00R\amessage\x12F\n" +
-	"\x0fmember_snapshot\x18\x04 \x01(\v2\x1b.peerster.v1.MemberSnapshotH\x00R\x0ememberSnapshot\x12@\n" +
-	"\rmember_change\x18\x05 \x01(\v2\x19.peerster.v1.MemberChangeH\x00R\fmemberChange\x12%\n" +
-	"\x0ehas_membership\x18\x06 \x01(\bR\rhasMembershipB\t\n" +
-	"\apayload\"A\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\xb3\x03\n" +
+	"\x13RunEventLoopRequest\x120\n" +
+	"\x14consumed_event_count\x18\x01 \x01(\rR\x12consumedEventCount\x12:\n" +
+	"\n" +
+	"new_timers\x18\x02 \x03(\v2\x1b.peerster.v1alpha.LoopTimerR\tnewTimers\x12,\n" +
+	"\x12canceled_timer_ids\x18\x03 \x03(\rR\x10canceledTimerIds\x120\n" +
+	"\x04open\x18\x04 \x01(\v2\x1a.peerster.v1alpha.OpenLoopH\x00R\x04open\x12;\n" +
+	"\x05start\x18\x05 \x01(\v2#.peerster.v1alpha.StartApplicationsH\x00R\x05start\x122\n" +
+	"\x04next\x18\x06 \x01(\v2\x1c.peerster.v1alpha.NextEventsH\x00R\x04next\x123\n" +
+	"\x04call\x18\a \x01(\v2\x1d.peerster.v1alpha.HandlerCallH\x00R\x04call\x12\x1e\n" +
+	"\tinterrupt\x18\b \x01(\bH\x00R\tinterruptB\b\n" +
+	"\x06action\"^\n" +
+	"\bOpenLoop\x12\x18\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\x128\n" +
+	"\n" +
+	"clock_skew\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tclockSkew\"i\n" +
+	"\x11StartApplications\x12\x1d\n" +
+	"\n" +
+	"factory_id\x18\x01 \x01(\rR\tfactoryId\x125\n" +
+	"\x05nodes\x18\x02 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\"\xae\x01\n" +
+	"\n" +
+	"NextEvents\x12\x12\n" +
+	"\x04wait\x18\x01 \x01(\bR\x04wait\x125\n" +
+	"\bdeadline\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bdeadline\x12#\n" +
+	"\rhas_condition\x18\x03 \x01(\bR\fhasCondition\x120\n" +
+	"\x14condition_read_clock\x18\x04 \x01(\bR\x12conditionReadClock\"\xbb\x01\n" +
+	"\tLoopTimer\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\rR\x02id\x12\x17\n" +
+	"\atask_id\x18\x02 \x01(\rR\x06taskId\x124\n" +
+	"\bdue_time\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\adueTime\x125\n" +
+	"\binterval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\binterval\x12\x18\n" +
+	"\ahandler\x18\x05 \x01(\tR\ahandler\"\xbb\x01\n" +
+	"\vHandlerCall\x12\x17\n" +
+	"\atask_id\x18\x01 \x01(\rR\x06taskId\x12\x16\n" +
+	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\x12\x18\n" +
+	"\arequest\x18\x04 \x01(\fR\arequest\x123\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x18\n" +
+	"\ahandler\x18\x06 \x01(\tR\ahandler\"\xff\x02\n" +
+	"\x14RunEventLoopResponse\x124\n" +
+	"\x05state\x18\x01 \x01(\v2\x1e.peerster.v1alpha.NetworkStateR\x05state\x126\n" +
+	"\x05batch\x18\x02 \x01(\v2 .peerster.v1alpha.LoopEventBatchR\x05batch\x126\n" +
+	"\x06opened\x18\x03 \x01(\v2\x1c.peerster.v1alpha.LoopOpenedH\x00R\x06opened\x126\n" +
+	"\x06result\x18\x04 \x01(\v2\x1c.peerster.v1alpha.CallResultH\x00R\x06result\x12+\n" +
+	"\x10deadline_reached\x18\x05 \x01(\bH\x00R\x0fdeadlineReached\x12\x1c\n" +
+	"\blivelock\x18\x06 \x01(\tH\x00R\blivelock\x123\n" +
+	"\x05error\x18\a \x01(\v2\x1b.peerster.v1alpha.CallErrorH\x00R\x05errorB\t\n" +
+	"\aoutcome\"\x88\x01\n" +
+	"\fNetworkState\x12\x1d\n" +
+	"\n" +
+	"network_id\x18\x01 \x01(\tR\tnetworkId\x12-\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12*\n" +
+	"\x11node_change_count\x18\x03 \x01(\rR\x0fnodeChangeCount\"j\n" +
+	"\n" +
+	"LoopOpened\x12\x12\n" +
+	"\x04seed\x18\x01 \x01(\x04R\x04seed\x12H\n" +
+	"\x12virtual_start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x10virtualStartTime\"]\n" +
+	"\n" +
+	"CallResult\x12\x1c\n" +
+	"\tresponses\x18\x01 \x03(\fR\tresponses\x121\n" +
+	"\x05error\x18\x02 \x01(\v2\x1b.peerster.v1alpha.CallErrorR\x05error\"S\n" +
+	"\tCallError\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
+	"\adetails\x18\x03 \x01(\fR\adetails\"E\n" +
+	"\x0eLoopEventBatch\x123\n" +
+	"\x06events\x18\x01 \x03(\v2\x1b.peerster.v1alpha.LoopEventR\x06events\"\xda\x03\n" +
+	"\tLoopEvent\x12\x17\n" +
+	"\atask_id\x18\x01 \x01(\rR\x06taskId\x12@\n" +
+	"\astarted\x18\x02 \x01(\v2$.peerster.v1alpha.ApplicationStartedH\x00R\astarted\x12\x1a\n" +
+	"\astopped\x18\x03 \x01(\bH\x00R\astopped\x128\n" +
+	"\aresumed\x18\x04 \x01(\v2\x1c.peerster.v1alpha.CallResultH\x00R\aresumed\x12\x1b\n" +
+	"\btimer_id\x18\x05 \x01(\rH\x00R\atimerId\x124\n" +
+	"\amessage\x18\x06 \x01(\v2\x18.peerster.v1.NodeMessageH\x00R\amessage\x12F\n" +
+	"\x0fmember_snapshot\x18\a \x01(\v2\x1b.peerster.v1.MemberSnapshotH\x00R\x0ememberSnapshot\x12@\n" +
+	"\rmember_change\x18\b \x01(\v2\x19.peerster.v1.MemberChangeH\x00R\fmemberChange\x124\n" +
+	"\tcaught_up\x18\t \x01(\v2\x15.peerster.v1.CaughtUpH\x00R\bcaughtUpB\t\n" +
+	"\apayload\"\xbf\x01\n" +
+	"\x12ApplicationStarted\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1d\n" +
+	"\n" +
+	"factory_id\x18\x02 \x01(\rR\tfactoryId\x12%\n" +
+	"\x0ehas_membership\x18\x03 \x01(\bR\rhasMembership\x12\x1f\n" +
+	"\vrandom_seed\x18\x04 \x01(\tR\n" +
+	"randomSeed\x12.\n" +
+	"\x13clock_offset_micros\x18\x05 \x01(\x12R\x11clockOffsetMicros\"A\n" +
 	"\x0fSetSpeedRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x14\n" +
 	"\x05speed\x18\x02 \x01(\x01R\x05speed\"\x12\n" +
@@ -10276,13 +11244,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x1aOBSTACLE_KIND_LINK_FAILURE\x10\x05\x12\x1d\n" +
 	"\x19OBSTACLE_KIND_PACKET_LOSS\x10\x06\x12\x19\n" +
 	"\x15OBSTACLE_KIND_WAITING\x10\a\x12\x1b\n" +
-	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*\xc8\x01\n" +
-	"\x14ApplicationLifecycle\x12%\n" +
-	"!APPLICATION_LIFECYCLE_UNSPECIFIED\x10\x00\x12!\n" +
-	"\x1dAPPLICATION_LIFECYCLE_STARTED\x10\x01\x12!\n" +
-	"\x1dAPPLICATION_LIFECYCLE_STOPPED\x10\x02\x12 \n" +
-	"\x1cAPPLICATION_LIFECYCLE_PAUSED\x10\x03\x12!\n" +
-	"\x1dAPPLICATION_LIFECYCLE_RESUMED\x10\x04*\x8f\x03\n" +
+	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*\x8f\x03\n" +
 	"\x0eDeliveryStatus\x12\x1f\n" +
 	"\x1bDELIVERY_STATUS_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17DELIVERY_STATUS_ARRIVED\x10\x01\x12\x1d\n" +
@@ -10301,7 +11263,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
 	"\fOUTCOME_FAIL\x10\x02\x12\x13\n" +
-	"\x0fOUTCOME_INVALID\x10\x032\x80\x16\n" +
+	"\x0fOUTCOME_INVALID\x10\x032\x81\x16\n" +
 	"\x0eNetworkService\x12`\n" +
 	"\rCreateNetwork\x12&.peerster.v1alpha.CreateNetworkRequest\x1a'.peerster.v1alpha.CreateNetworkResponse\x12]\n" +
 	"\fListNetworks\x12%.peerster.v1alpha.ListNetworksRequest\x1a&.peerster.v1alpha.ListNetworksResponse\x12W\n" +
@@ -10327,8 +11289,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"ListFaults\x12#.peerster.v1alpha.ListFaultsRequest\x1a$.peerster.v1alpha.ListFaultsResponse\x12Z\n" +
 	"\vRunTimeline\x12$.peerster.v1alpha.RunTimelineRequest\x1a%.peerster.v1alpha.RunTimelineResponse\x12N\n" +
 	"\aAdvance\x12 .peerster.v1alpha.AdvanceRequest\x1a!.peerster.v1alpha.AdvanceResponse\x12Q\n" +
-	"\bRunUntil\x12!.peerster.v1alpha.RunUntilRequest\x1a\".peerster.v1alpha.RunUntilResponse\x12`\n" +
-	"\rPollEventLoop\x12&.peerster.v1alpha.PollEventLoopRequest\x1a'.peerster.v1alpha.PollEventLoopResponse\x12Q\n" +
+	"\bRunUntil\x12!.peerster.v1alpha.RunUntilRequest\x1a\".peerster.v1alpha.RunUntilResponse\x12a\n" +
+	"\fRunEventLoop\x12%.peerster.v1alpha.RunEventLoopRequest\x1a&.peerster.v1alpha.RunEventLoopResponse(\x010\x01\x12Q\n" +
 	"\bSetSpeed\x12!.peerster.v1alpha.SetSpeedRequest\x1a\".peerster.v1alpha.SetSpeedResponse\x12c\n" +
 	"\x0eAwaitConverged\x12'.peerster.v1alpha.AwaitConvergedRequest\x1a(.peerster.v1alpha.AwaitConvergedResponse\x12_\n" +
 	"\fWatchNetwork\x12%.peerster.v1alpha.WatchNetworkRequest\x1a&.peerster.v1alpha.WatchNetworkResponse0\x01\x12N\n" +
@@ -10354,8 +11316,8 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 	return file_peerster_v1alpha_network_proto_rawDescData
 }
 
-var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 122)
+var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -10364,376 +11326,406 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEventKind)(0),                 // 4: peerster.v1alpha.NetworkEventKind
 	(ProgramInterface)(0),                 // 5: peerster.v1alpha.ProgramInterface
 	(ObstacleKind)(0),                     // 6: peerster.v1alpha.ObstacleKind
-	(ApplicationLifecycle)(0),             // 7: peerster.v1alpha.ApplicationLifecycle
-	(DeliveryStatus)(0),                   // 8: peerster.v1alpha.DeliveryStatus
-	(Outcome)(0),                          // 9: peerster.v1alpha.Outcome
-	(*Network)(nil),                       // 10: peerster.v1alpha.Network
-	(*NetworkNode)(nil),                   // 11: peerster.v1alpha.NetworkNode
-	(*NetworkLink)(nil),                   // 12: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),                 // 13: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),                 // 14: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),                    // 15: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),                  // 16: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),                   // 17: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),              // 18: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),                // 19: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),                // 20: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),              // 21: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),                     // 22: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                         // 23: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),                 // 24: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),               // 25: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                       // 26: peerster.v1alpha.NewNode
-	(*Topology)(nil),                      // 27: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                      // 28: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),                  // 29: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),          // 30: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),                  // 31: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 32: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 33: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 34: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 35: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 36: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 37: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 38: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 39: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 40: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 41: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 42: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 43: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 44: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 45: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 46: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 47: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 48: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 49: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 50: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 51: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 52: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 53: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 54: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 55: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 56: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 57: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 58: peerster.v1alpha.RemoveLinksResponse
-	(*AddFaultsRequest)(nil),              // 59: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 60: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 61: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 62: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 63: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 64: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 65: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 66: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 67: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 68: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 69: peerster.v1alpha.RunTimelineRequest
-	(*RunTimelineResponse)(nil),           // 70: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 71: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 72: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 73: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 74: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 75: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 76: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 77: peerster.v1alpha.RunUntilResponse
-	(*PollEventLoopRequest)(nil),          // 78: peerster.v1alpha.PollEventLoopRequest
-	(*PollEventLoopResponse)(nil),         // 79: peerster.v1alpha.PollEventLoopResponse
-	(*ApplicationEvent)(nil),              // 80: peerster.v1alpha.ApplicationEvent
-	(*SetSpeedRequest)(nil),               // 81: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 82: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 83: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 84: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 85: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 86: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 87: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 88: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 89: peerster.v1alpha.NetworkEvent
-	(*MemberEvent)(nil),                   // 90: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 91: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 92: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 93: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 94: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 95: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 96: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 97: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 98: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 99: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 100: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 101: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 102: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 103: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 104: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 105: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 106: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 107: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 108: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 109: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 110: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 111: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 112: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 113: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 114: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 115: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 116: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 117: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 118: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 119: peerster.v1alpha.NetworkReport
-	(*MembershipReport)(nil),              // 120: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 121: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 122: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 123: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 124: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 125: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 126: peerster.v1alpha.Replay
-	nil,                                   // 127: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 128: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 129: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 130: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 131: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 132: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 133: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 134: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 135: peerster.v1.VersionVectorEntry
-	(*peersterv1.NodeMessage)(nil),        // 136: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 137: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 138: peerster.v1.MemberChange
-	(peersterv1.EventKind)(0),             // 139: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 140: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 141: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 142: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 143: peerster.v1.MemberChangeReason
+	(DeliveryStatus)(0),                   // 7: peerster.v1alpha.DeliveryStatus
+	(Outcome)(0),                          // 8: peerster.v1alpha.Outcome
+	(*Network)(nil),                       // 9: peerster.v1alpha.Network
+	(*NetworkNode)(nil),                   // 10: peerster.v1alpha.NetworkNode
+	(*NetworkLink)(nil),                   // 11: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 12: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 13: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 14: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 15: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 16: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 17: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 18: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 19: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 20: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 21: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 22: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 23: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 24: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 25: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 26: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 27: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 28: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 29: peerster.v1alpha.CreateNetworkRequest
+	(*AttachedNode)(nil),                  // 30: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 31: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 32: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 33: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 34: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 35: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 36: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 37: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 38: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 39: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 40: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 41: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 42: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 43: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 44: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 45: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 46: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 47: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 48: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 49: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 50: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 51: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 52: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 53: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 54: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 55: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 56: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 57: peerster.v1alpha.RemoveLinksResponse
+	(*AddFaultsRequest)(nil),              // 58: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 59: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 60: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 61: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 62: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 63: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 64: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 65: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 66: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 67: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 68: peerster.v1alpha.RunTimelineRequest
+	(*RunTimelineResponse)(nil),           // 69: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 70: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 71: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 72: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 73: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 74: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 75: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 76: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 77: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 78: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 79: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 80: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 81: peerster.v1alpha.LoopTimer
+	(*HandlerCall)(nil),                   // 82: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 83: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 84: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 85: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 86: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 87: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 88: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 89: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 90: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 91: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 92: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 93: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 94: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 95: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 96: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 97: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 98: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 99: peerster.v1alpha.NetworkEvent
+	(*MemberEvent)(nil),                   // 100: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 101: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 102: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 103: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 104: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 105: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 106: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 107: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 108: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 109: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 110: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 111: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 112: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 113: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 114: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 115: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 116: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 117: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 118: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 119: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 120: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 121: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 122: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 123: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 124: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 125: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 126: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 127: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 128: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 129: peerster.v1alpha.NetworkReport
+	(*MembershipReport)(nil),              // 130: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 131: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 132: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 133: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 134: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 135: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 136: peerster.v1alpha.Replay
+	nil,                                   // 137: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 138: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 139: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 140: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 141: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 142: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 143: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 144: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 145: peerster.v1.VersionVectorEntry
+	(*peersterv1.NodeMessage)(nil),        // 146: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 147: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 148: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 149: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 150: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 151: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 152: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 153: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 154: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	132, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	133, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	142, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	143, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	13,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	132, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	16,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	17,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	18,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	132, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	132, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	132, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	132, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	132, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	132, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	132, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	14,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	19,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	15,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	20,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	21,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	22,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	132, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	132, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	132, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	132, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	24,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	12,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	142, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	15,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	16,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	17,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	142, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	142, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	142, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	142, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	142, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	142, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	142, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	13,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	18,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	14,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	19,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	20,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	21,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	142, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	142, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	142, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	142, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	23,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	127, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	25,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	12,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	15,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	137, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	24,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	11,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	14,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
 	0,   // 34: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	27,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	28,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	26,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	128, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	29,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	25,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	129, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	31,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	130, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	10,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	10,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	10,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	11,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	134, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	23,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
-	11,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	26,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	11,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	13,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	26,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	27,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	25,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	138, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	28,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	24,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	139, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	30,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	140, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	9,   // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	9,   // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	9,   // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	10,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	11,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	22,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	144, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	22,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	10,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	11,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	25,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	10,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 59: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	11,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	13,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	12,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	23,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	23,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	13,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	10,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	11,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	22,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	22,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	12,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 68: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	132, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	23,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	66,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	13,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	67,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	13,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	13,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	26,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	13,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	12,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	65,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	68,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	132, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	132, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	132, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	13,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	135, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	85,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	73,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	74,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	75,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	132, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	132, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	132, // 93: peerster.v1alpha.PollEventLoopRequest.deadline:type_name -> google.protobuf.Duration
-	132, // 94: peerster.v1alpha.PollEventLoopResponse.time:type_name -> google.protobuf.Duration
-	80,  // 95: peerster.v1alpha.PollEventLoopResponse.event:type_name -> peerster.v1alpha.ApplicationEvent
-	7,   // 96: peerster.v1alpha.ApplicationEvent.lifecycle:type_name -> peerster.v1alpha.ApplicationLifecycle
-	136, // 97: peerster.v1alpha.ApplicationEvent.message:type_name -> peerster.v1.NodeMessage
-	137, // 98: peerster.v1alpha.ApplicationEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	138, // 99: peerster.v1alpha.ApplicationEvent.member_change:type_name -> peerster.v1.MemberChange
-	132, // 100: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	132, // 101: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	135, // 102: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 103: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	139, // 104: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	85,  // 105: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	132, // 106: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	140, // 107: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	88,  // 108: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	96,  // 109: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	89,  // 110: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	132, // 111: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	91,  // 112: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	92,  // 113: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 114: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	93,  // 115: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	94,  // 116: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	141, // 117: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	90,  // 118: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	142, // 119: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	143, // 120: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	132, // 121: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	132, // 122: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	132, // 123: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	95,  // 124: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	97,  // 125: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	99,  // 126: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	100, // 127: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	8,   // 128: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	12,  // 129: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	103, // 130: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	101, // 131: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	104, // 132: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 133: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	12,  // 134: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	132, // 135: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	132, // 136: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	105, // 137: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	105, // 138: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	110, // 139: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	132, // 140: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	132, // 141: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	119, // 142: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	115, // 143: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	9,   // 144: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	116, // 145: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	131, // 146: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	132, // 147: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	118, // 148: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	117, // 149: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	132, // 150: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	132, // 151: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 152: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	132, // 153: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	121, // 154: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	95,  // 155: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	132, // 156: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	120, // 157: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	132, // 158: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	132, // 159: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	126, // 160: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	30,  // 161: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	68,  // 162: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	132, // 163: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	30,  // 164: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	33,  // 165: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	35,  // 166: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	37,  // 167: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	39,  // 168: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	41,  // 169: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	43,  // 170: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	45,  // 171: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	47,  // 172: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	49,  // 173: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	51,  // 174: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	53,  // 175: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	55,  // 176: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	57,  // 177: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	59,  // 178: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	61,  // 179: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	63,  // 180: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	69,  // 181: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	71,  // 182: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	76,  // 183: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	78,  // 184: peerster.v1alpha.NetworkService.PollEventLoop:input_type -> peerster.v1alpha.PollEventLoopRequest
-	81,  // 185: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	83,  // 186: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	86,  // 187: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	98,  // 188: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	106, // 189: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	108, // 190: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	111, // 191: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	113, // 192: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	124, // 193: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	122, // 194: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	32,  // 195: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	34,  // 196: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	36,  // 197: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	38,  // 198: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	40,  // 199: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	42,  // 200: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	44,  // 201: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	46,  // 202: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	48,  // 203: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	50,  // 204: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	52,  // 205: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	54,  // 206: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	56,  // 207: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	58,  // 208: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	60,  // 209: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	62,  // 210: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	64,  // 211: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	70,  // 212: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	72,  // 213: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	77,  // 214: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	79,  // 215: peerster.v1alpha.NetworkService.PollEventLoop:output_type -> peerster.v1alpha.PollEventLoopResponse
-	82,  // 216: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	84,  // 217: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	87,  // 218: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	102, // 219: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	107, // 220: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	109, // 221: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	112, // 222: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	114, // 223: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	125, // 224: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	123, // 225: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	195, // [195:226] is the sub-list for method output_type
-	164, // [164:195] is the sub-list for method input_type
-	164, // [164:164] is the sub-list for extension type_name
-	164, // [164:164] is the sub-list for extension extendee
-	0,   // [0:164] is the sub-list for field type_name
+	142, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	22,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	65,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	12,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	66,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	12,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	25,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	12,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	11,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	64,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	67,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	142, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	142, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	142, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	12,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	145, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	95,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	72,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	73,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	74,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	142, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	142, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	81,  // 93: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	78,  // 94: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	79,  // 95: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	80,  // 96: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	82,  // 97: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	142, // 98: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	12,  // 99: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	142, // 100: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	142, // 101: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	142, // 102: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	142, // 103: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	84,  // 104: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	88,  // 105: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	85,  // 106: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	86,  // 107: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	87,  // 108: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	142, // 109: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	143, // 110: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	87,  // 111: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	89,  // 112: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	90,  // 113: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	86,  // 114: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	146, // 115: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	147, // 116: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	148, // 117: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	149, // 118: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	142, // 119: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	142, // 120: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	145, // 121: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 122: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	150, // 123: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	95,  // 124: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	142, // 125: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	151, // 126: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	98,  // 127: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	106, // 128: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	99,  // 129: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	142, // 130: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	101, // 131: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	102, // 132: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 133: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	103, // 134: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	104, // 135: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	152, // 136: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	100, // 137: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	153, // 138: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	154, // 139: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	142, // 140: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	142, // 141: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	142, // 142: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	105, // 143: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	107, // 144: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	109, // 145: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	110, // 146: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 147: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	11,  // 148: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	113, // 149: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	111, // 150: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	114, // 151: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 152: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	11,  // 153: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	142, // 154: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	142, // 155: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	115, // 156: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	115, // 157: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	120, // 158: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	142, // 159: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	142, // 160: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	129, // 161: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	125, // 162: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	8,   // 163: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	126, // 164: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	141, // 165: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	142, // 166: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	128, // 167: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	127, // 168: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	142, // 169: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	142, // 170: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 171: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	142, // 172: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	131, // 173: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	105, // 174: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	142, // 175: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	130, // 176: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	142, // 177: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	142, // 178: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	136, // 179: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	29,  // 180: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	67,  // 181: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	142, // 182: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	29,  // 183: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	32,  // 184: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	34,  // 185: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	36,  // 186: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	38,  // 187: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	40,  // 188: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	42,  // 189: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	44,  // 190: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	46,  // 191: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	48,  // 192: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	50,  // 193: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	52,  // 194: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	54,  // 195: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	56,  // 196: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	58,  // 197: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	60,  // 198: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	62,  // 199: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	68,  // 200: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	70,  // 201: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	75,  // 202: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	77,  // 203: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	91,  // 204: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	93,  // 205: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	96,  // 206: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	108, // 207: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	116, // 208: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	118, // 209: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	121, // 210: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	123, // 211: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	134, // 212: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	132, // 213: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	31,  // 214: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	33,  // 215: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	35,  // 216: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	37,  // 217: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	39,  // 218: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	41,  // 219: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	43,  // 220: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	45,  // 221: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	47,  // 222: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	49,  // 223: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	51,  // 224: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	53,  // 225: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	55,  // 226: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	57,  // 227: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	59,  // 228: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	61,  // 229: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	63,  // 230: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	69,  // 231: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	71,  // 232: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	76,  // 233: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	83,  // 234: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	92,  // 235: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	94,  // 236: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	97,  // 237: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	112, // 238: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	117, // 239: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	119, // 240: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	122, // 241: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	124, // 242: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	135, // 243: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	133, // 244: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	214, // [214:245] is the sub-list for method output_type
+	183, // [183:214] is the sub-list for method input_type
+	183, // [183:183] is the sub-list for extension type_name
+	183, // [183:183] is the sub-list for extension extendee
+	0,   // [0:183] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -10786,19 +11778,37 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[70].OneofWrappers = []any{
-		(*ApplicationEvent_Lifecycle)(nil),
-		(*ApplicationEvent_Message)(nil),
-		(*ApplicationEvent_MemberSnapshot)(nil),
-		(*ApplicationEvent_MemberChange)(nil),
+	file_peerster_v1alpha_network_proto_msgTypes[68].OneofWrappers = []any{
+		(*RunEventLoopRequest_Open)(nil),
+		(*RunEventLoopRequest_Start)(nil),
+		(*RunEventLoopRequest_Next)(nil),
+		(*RunEventLoopRequest_Call)(nil),
+		(*RunEventLoopRequest_Interrupt)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[77].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
+		(*RunEventLoopResponse_Opened)(nil),
+		(*RunEventLoopResponse_Result)(nil),
+		(*RunEventLoopResponse_DeadlineReached)(nil),
+		(*RunEventLoopResponse_Livelock)(nil),
+		(*RunEventLoopResponse_Error)(nil),
+	}
+	file_peerster_v1alpha_network_proto_msgTypes[80].OneofWrappers = []any{
+		(*LoopEvent_Started)(nil),
+		(*LoopEvent_Stopped)(nil),
+		(*LoopEvent_Resumed)(nil),
+		(*LoopEvent_TimerId)(nil),
+		(*LoopEvent_Message)(nil),
+		(*LoopEvent_MemberSnapshot)(nil),
+		(*LoopEvent_MemberChange)(nil),
+		(*LoopEvent_CaughtUp)(nil),
+	}
+	file_peerster_v1alpha_network_proto_msgTypes[88].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[90].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -10807,18 +11817,18 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Trace)(nil),
 		(*NetworkEvent_Member)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[87].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[93].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[95].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[98].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[104].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[106].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[109].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   122,
+			NumEnums:      9,
+			NumMessages:   133,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -70,7 +70,7 @@ const (
 	NetworkService_RunTimeline_FullMethodName      = "/peerster.v1alpha.NetworkService/RunTimeline"
 	NetworkService_Advance_FullMethodName          = "/peerster.v1alpha.NetworkService/Advance"
 	NetworkService_RunUntil_FullMethodName         = "/peerster.v1alpha.NetworkService/RunUntil"
-	NetworkService_PollEventLoop_FullMethodName    = "/peerster.v1alpha.NetworkService/PollEventLoop"
+	NetworkService_RunEventLoop_FullMethodName     = "/peerster.v1alpha.NetworkService/RunEventLoop"
 	NetworkService_SetSpeed_FullMethodName         = "/peerster.v1alpha.NetworkService/SetSpeed"
 	NetworkService_AwaitConverged_FullMethodName   = "/peerster.v1alpha.NetworkService/AwaitConverged"
 	NetworkService_WatchNetwork_FullMethodName     = "/peerster.v1alpha.NetworkService/WatchNetwork"
@@ -215,20 +215,21 @@ type NetworkServiceClient interface {
 	//
 	// A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
 	RunUntil(ctx context.Context, in *RunUntilRequest, opts ...grpc.CallOption) (*RunUntilResponse, error)
-	// Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-	// event loops of the client libraries are built on this method.
+	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+	// this method, and a loop exists as long as its stream.
 	//
-	// Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-	// it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-	// The nodes then take turns in the order in which they were added to the network.
+	// The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+	// time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+	// task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+	// on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+	//
+	// Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+	// and the stream stays open.
 	//
 	// Errors:
 	//
-	// - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-	// - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-	// - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
-	PollEventLoop(ctx context.Context, in *PollEventLoopRequest, opts ...grpc.CallOption) (*PollEventLoopResponse, error)
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
+	RunEventLoop(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[RunEventLoopRequest, RunEventLoopResponse], error)
 	// Sets the rate at which the virtual time of an emulated network advances.
 	//
 	// Errors:
@@ -521,15 +522,18 @@ func (c *networkServiceClient) RunUntil(ctx context.Context, in *RunUntilRequest
 	return out, nil
 }
 
-func (c *networkServiceClient) PollEventLoop(ctx context.Context, in *PollEventLoopRequest, opts ...grpc.CallOption) (*PollEventLoopResponse, error) {
+func (c *networkServiceClient) RunEventLoop(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[RunEventLoopRequest, RunEventLoopResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(PollEventLoopResponse)
-	err := c.cc.Invoke(ctx, NetworkService_PollEventLoop_FullMethodName, in, out, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NetworkService_ServiceDesc.Streams[0], NetworkService_RunEventLoop_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
-	return out, nil
+	x := &grpc.GenericClientStream[RunEventLoopRequest, RunEventLoopResponse]{ClientStream: stream}
+	return x, nil
 }
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NetworkService_RunEventLoopClient = grpc.BidiStreamingClient[RunEventLoopRequest, RunEventLoopResponse]
 
 func (c *networkServiceClient) SetSpeed(ctx context.Context, in *SetSpeedRequest, opts ...grpc.CallOption) (*SetSpeedResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -553,7 +557,7 @@ func (c *networkServiceClient) AwaitConverged(ctx context.Context, in *AwaitConv
 
 func (c *networkServiceClient) WatchNetwork(ctx context.Context, in *WatchNetworkRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchNetworkResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &NetworkService_ServiceDesc.Streams[0], NetworkService_WatchNetwork_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NetworkService_ServiceDesc.Streams[1], NetworkService_WatchNetwork_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -772,20 +776,21 @@ type NetworkServiceServer interface {
 	//
 	// A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
 	RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error)
-	// Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-	// event loops of the client libraries are built on this method.
+	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+	// this method, and a loop exists as long as its stream.
 	//
-	// Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-	// it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-	// The nodes then take turns in the order in which they were added to the network.
+	// The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+	// time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+	// task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+	// on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+	//
+	// Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+	// and the stream stays open.
 	//
 	// Errors:
 	//
-	// - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-	// - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-	// - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
-	PollEventLoop(context.Context, *PollEventLoopRequest) (*PollEventLoopResponse, error)
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
+	RunEventLoop(grpc.BidiStreamingServer[RunEventLoopRequest, RunEventLoopResponse]) error
 	// Sets the rate at which the virtual time of an emulated network advances.
 	//
 	// Errors:
@@ -938,8 +943,8 @@ func (UnimplementedNetworkServiceServer) Advance(context.Context, *AdvanceReques
 func (UnimplementedNetworkServiceServer) RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method RunUntil not implemented")
 }
-func (UnimplementedNetworkServiceServer) PollEventLoop(context.Context, *PollEventLoopRequest) (*PollEventLoopResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method PollEventLoop not implemented")
+func (UnimplementedNetworkServiceServer) RunEventLoop(grpc.BidiStreamingServer[RunEventLoopRequest, RunEventLoopResponse]) error {
+	return status.Errorf(codes.Unimplemented, "method RunEventLoop not implemented")
 }
 func (UnimplementedNetworkServiceServer) SetSpeed(context.Context, *SetSpeedRequest) (*SetSpeedResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SetSpeed not implemented")
@@ -1352,23 +1357,12 @@ func _NetworkService_RunUntil_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
-func _NetworkService_PollEventLoop_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(PollEventLoopRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(NetworkServiceServer).PollEventLoop(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: NetworkService_PollEventLoop_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NetworkServiceServer).PollEventLoop(ctx, req.(*PollEventLoopRequest))
-	}
-	return interceptor(ctx, in, info, handler)
+func _NetworkService_RunEventLoop_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(NetworkServiceServer).RunEventLoop(&grpc.GenericServerStream[RunEventLoopRequest, RunEventLoopResponse]{ServerStream: stream})
 }
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NetworkService_RunEventLoopServer = grpc.BidiStreamingServer[RunEventLoopRequest, RunEventLoopResponse]
 
 func _NetworkService_SetSpeed_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetSpeedRequest)
@@ -1631,10 +1625,6 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _NetworkService_RunUntil_Handler,
 		},
 		{
-			MethodName: "PollEventLoop",
-			Handler:    _NetworkService_PollEventLoop_Handler,
-		},
-		{
 			MethodName: "SetSpeed",
 			Handler:    _NetworkService_SetSpeed_Handler,
 		},
@@ -1672,6 +1662,12 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "RunEventLoop",
+			Handler:       _NetworkService_RunEventLoop_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
 		{
 			StreamName:    "WatchNetwork",
 			Handler:       _NetworkService_WatchNetwork_Handler,

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import random
+import sqlite3
 import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from typing import Any
 
 import pytest
 
@@ -52,17 +54,20 @@ class Chatter:
 
 def run_chatter(create_network: StartNetwork, seed: int, engine: EngineName = "emulated") -> tuple[str, ...]:
     trace: list[str] = []
-    with create_network(None, nodes=3, join="n1", seed=seed, delay=0.01, loss=0.05, engine=engine) as network:
+    options: Any = {"nodes": 3, "join": "n1", "delay": 0.01, "loss": 0.05, "storage": True}
+    with create_network(None, seed=seed, engine=engine, **options) as network:
         network.await_converged()
-        with EventLoop(network) as loop:
+        with EventLoop(network, clock_skew=1) as loop:
             apps = loop.start(partial(Chatter, trace))
-            network.partition(["n1"])
-            loop.call_later(0.15, network.heal)
             loop.run_until(lambda: [len(app.texts) for app in apps.values()] == [6] * 3)
-            network["n2"].restart()
-            loop.run_until(lambda: [len(set(app.texts)) for app in apps.values()] == [8] * 3)
+            network.partition(["n2"])
+            victim = apps["n2"]
+            victim.app.call_later(0, lambda: victim.record(f"survived {victim.app.node.send('x', min_replicas=2)}"))
+            loop.call_later(0.3, lambda: (network.restart("n2"), network.heal()))
+            loop.run_until(lambda: [len(set(app.texts) - {"x"}) for app in apps.values()] == [8] * 3)
             assert all(app.has_snapshot for app in apps.values())
         network.delete()
+    assert not any("survived" in line for line in trace)
     return tuple(trace)
 
 
@@ -129,61 +134,6 @@ def test_the_application_follows_a_standalone_node_through_a_restart() -> None:
             assert not thread.is_alive()
 
 
-def test_a_kill_in_a_handler_stops_the_application_at_once(create_network: StartNetwork) -> None:
-    calls: list[str] = []
-
-    def crash(app: Application) -> None:
-        def receive(message: Message) -> None:
-            calls.append(message.text)
-            app.node.kill()
-            app.node.send("fails because the node is down")
-
-        app.on_message(receive)
-        app.on_message(lambda _: calls.append("second handler"))
-        app.call_later(0, lambda: calls.append("timer"))
-
-    with create_network(nodes=2) as network, EventLoop(network) as loop:
-        network["n1"].send_batch(["first", "second"])
-        apps = loop.start(crash, "n1")
-        loop.run_for(1)
-        assert (calls, dict(apps)) == (["first"], {})
-        network.restart("n1")
-        loop.run_until(lambda: "n1" in apps, timeout=0)
-
-
-def test_a_pause_holds_timers_without_a_burst_afterward(create_network: StartNetwork) -> None:
-    times: list[float] = []
-    with create_network(nodes=2) as network, EventLoop(network) as loop:
-        apps = loop.start(lambda app: app.call_every(1, lambda: times.append(app.time())), "n1")
-        loop.call_later(1.5, lambda: network.pause("n1"))
-        loop.call_later(4.5, lambda: network.resume("n1"))
-        loop.run_for(3)
-        assert list(apps) == ["n1"]
-        loop.run_for(3)
-    assert times == [1, 4.5, 5, 6]
-
-
-def test_a_handler_that_a_pause_interrupts_causes_a_warning(create_network: StartNetwork) -> None:
-    with create_network(nodes=2) as network, EventLoop(network) as loop:
-        apps = loop.start(lambda app: app.call_later(1, lambda: (network.pause("n1"), app.node.send("late"))), "n1")
-        with pytest.warns(UserWarning, match="a timer of n1 failed .* the node was paused"):
-            loop.run_for(2)
-        assert list(apps) == ["n1"]
-
-
-def test_a_periodic_timer_that_outlasts_its_interval_does_not_block_messages(create_network: StartNetwork) -> None:
-    texts: list[str] = []
-
-    def slow(app: Application) -> None:
-        app.on_message(lambda message: texts.append(message.text))
-        app.call_every(1, lambda: (app.node.send("tick"), network.advance(2.5)))
-
-    with create_network(nodes=2) as network, EventLoop(network) as loop:
-        loop.start(slow, "n1")
-        loop.run_until(lambda: texts, timeout=10)
-        assert loop.time() == 3.5
-
-
 def test_timers_that_are_always_overdue_do_not_block_the_messages_of_a_standalone_node(alice: Node) -> None:
     texts: list[str] = []
     with EventLoop(alice) as loop:
@@ -194,23 +144,10 @@ def test_timers_that_are_always_overdue_do_not_block_the_messages_of_a_standalon
         loop.run_until(lambda: "between timers" in texts, timeout=30)
 
 
-def test_timers_start_from_the_current_time_and_fire_in_order(create_network: StartNetwork) -> None:
-    calls: list[tuple[str, float]] = []
-    with create_network(nodes=2) as network, EventLoop(network) as loop:
-        loop.run_for(1)
-        network.advance(9)
-        for name, delay in ("late", 2), ("a", 1), ("b", 1):
-            loop.call_later(delay, partial(lambda name: calls.append((name, loop.time())), name))
-        loop.call_later(1, lambda: calls.append(("canceled", 0))).cancel()
-        network.advance(0.5)
-        loop.run_for(1.5)
-    assert calls == [("a", 11), ("b", 11), ("late", 12)]
-
-
 def test_a_failed_handler_reports_the_node_the_time_and_the_seed(create_network: StartNetwork) -> None:
     with create_network(nodes=2, seed=42) as network, EventLoop(network) as loop:
         loop.start(lambda app: app.call_later(2, lambda: 1 / 0), "n2")
-        expected = r"HANDLER_FAILED: a timer of n2 failed at 2.000 s \(seed 42\)"
+        expected = r"HANDLER_FAILED: the timer on line \d+ of n2 failed at 2.000 s \(seed 42\)"
         with pytest.raises(PeersterError, match=expected) as raised:
             loop.run_for(5)
         assert isinstance(raised.value.__cause__, ZeroDivisionError)
@@ -228,10 +165,72 @@ def test_a_timeout_explains_the_missing_rumors(create_network: StartNetwork) -> 
         loop.run_until(network["n2"].messages)
 
 
+def test_clock_skew_is_off_by_default_and_survives_a_restart(create_network: StartNetwork) -> None:
+    with create_network(nodes=3) as network, EventLoop(network) as exact, EventLoop(network, clock_skew=2) as skewed:
+        assert set(exact.start(Application.time).values()) == {exact.time()}
+        times = skewed.start(Application.time)
+        before = dict(times)
+        assert len(set(before.values())) == 3
+        assert all(abs(each - exact.time()) <= 2 for each in before.values())
+        network.restart("n2")
+        skewed.run_for(0)
+        assert times == before
+
+
+@pytest.mark.slow
+def test_a_standalone_node_has_the_clock_of_the_machine_and_reports_catching_up(alice: Node) -> None:
+    times: list[float] = []
+    with EventLoop(alice) as loop:
+        loop.start(lambda app: app.on_caught_up(lambda: times.append(app.time())))
+        loop.run_until(lambda: times)
+    assert times == [pytest.approx(time.time(), abs=60)]
+
+
+def test_handlers_run_on_the_thread_of_the_caller_and_unwind_on_close(create_network: StartNetwork) -> None:
+    database = sqlite3.connect(":memory:")
+
+    def wait() -> None:
+        try:
+            network.advance(10)
+        finally:
+            database.execute("create table unwound (id)")
+
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        loop.call_later(0, wait)
+        loop.run_for(1)
+    assert database.execute("select * from unwound").fetchall() == []
+    database.close()
+
+
+def test_a_download_suspends_only_its_handler(create_network: StartNetwork) -> None:
+    trace: list[object] = []
+    with create_network(nodes=2, delay=0.1) as network, EventLoop(network) as loop:
+        file = network["n1"].share(b"content", name="a.txt")
+        download = partial(network["n2"].download, file.metahash, "b.txt", sources=["n1"])
+        loop.call_later(0, lambda: trace.append(download().result().name))
+        loop.call_later(0.05, lambda: trace.append("timer"))
+        loop.run_until(lambda: len(trace) == 2)
+    assert trace == ["timer", "b.txt"]
+
+
+def test_a_canceled_run_can_be_continued(create_network: StartNetwork) -> None:
+    async def main(address: str, name: str) -> None:
+        async with await aio.Network.open(address, name) as network, aio.EventLoop(network) as loop:
+            texts: list[str] = []
+            await loop.start(lambda app: app.on_message(lambda message: texts.append(message.text)), "n2")
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(loop.run_for(), 0.05)
+            loop.call_later(1, lambda: asyncio.gather(network["n1"].send("a"), network["n1"].send("b")))
+            await loop.run_until(lambda: texts == ["a", "b"])
+
+    with create_network(nodes=2) as network:
+        asyncio.run(main(network.address, network.name))
+
+
 MISTAKES: dict[str, Callable[[EventLoop, Network], object]] = {
     "pass the network": lambda _, network: EventLoop(network["n1"]),
     "n2 already has an application": lambda loop, _: [loop.start(id, nodes) for nodes in ("n2..n3", "n*")],
-    'no node matches "n9"': lambda loop, _: loop.start(id, "n9"),
+    'unknown node "n9"': lambda loop, _: loop.start(id, "n9"),
     "runs without membership": lambda loop, _: loop.start(lambda app: app.on_member_change(print)),
     "already running": lambda loop, _: loop.start(lambda _: loop.run_for(1)),
     "must be positive": lambda loop, _: loop.call_every(0, print),

@@ -1,28 +1,25 @@
-// An event loop that runs a user's application on the nodes of a network, or on a standalone node.
-//
-// The loop polls its source once before every handler and timer. A node that was killed in one handler therefore runs
-// no further handler, and virtual time only advances while no handler runs.
+// An event loop that runs a user's application on the nodes of a network, or on a standalone node. The source decides
+// the order of all events and timers, and the loop only runs their handlers (docs/design/event-loop.md).
 
 import { createHash, randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Status } from 'nice-grpc-common';
-import type { Member, NodeMessage } from '../../../src/gen/peerster/v1/node.js';
-import { type ApplicationEvent, ApplicationLifecycle } from '../../../src/gen/peerster/v1alpha/network.js';
-import { CLIENT_CLOSED, invalidRequestError, invalidStateError, PeersterError } from './errors.js';
-import { type EventSource, NetworkSource, NodeSource, PAST } from './event-sources.js';
+import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
+import * as api from '../../../src/gen/peerster/v1alpha/network.js';
+import { fromDuration, fromTimestamp, toDuration } from './durations.js';
+import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
+import { isStartOrStop, loopClosedError, NetworkSource, NodeSource } from './event-sources.js';
+import { fromCallError, handlerContext, Invocation, stateListeners } from './handler-calls.js';
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
 import type { Node } from './node.js';
 import type { CallOptions, WaitOptions } from './options.js';
-import { type NodeSelector, nameOf } from './selection.js';
+import { type NodeSelector, requireNodes } from './selection.js';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
-/** Maximum network time between two checks of a condition, in milliseconds. */
-const CHECK_INTERVAL_MS = 100;
-/** On real sockets, a call can fail before the stop of its node is noticed. The loop waits this long for the stop. */
-const STOP_NOTICE = { attempts: 50, intervalMs: 20 };
+/** Requests a new batch without letting time pass. */
+const REFRESH = { $case: 'next', value: api.NextEvents.fromPartial({}) } as const;
 
-/** A function that the loop calls. If it returns a promise, the loop awaits the promise before it does anything else. */
+/** A function that the loop calls. If it returns a promise, the application's next handler waits for the promise. */
 export type Handler<Arguments extends unknown[] = []> = (...args: Arguments) => unknown;
 
 /** A scheduled call. */
@@ -31,72 +28,53 @@ export interface Timer {
   cancel(): void;
 }
 
-/** One run of an application on one node. Its handlers and timers end when the node stops. */
+/** One instance of an application. When its node stops, its timers end, and a waiting handler never continues. */
 export interface Application {
   readonly node: Node;
   /** The name of the node. */
   readonly name: string;
-  /** Returns the network time, in milliseconds. */
+  /** Returns the Unix time in milliseconds: the machine's clock, or on the emulator, a fixed date plus virtual time. */
   time(): number;
   /** Returns a number in [0, 1). The sequence depends on the network's seed, the node and its number of starts. */
   random(): number;
   /**
-   * Adds a handler for every entry of the node's log from its beginning, including own messages and gaps.
-   *
-   * Timers do not wait for the log. After a restart, a timer can fire before the node has caught up from its peers,
-   * and even before its stored log is delivered. Make the work of timers idempotent.
+   * Adds a handler for every entry of the node's log from its beginning, including own messages and gaps. `topic`
+   * selects the messages with that topic, and gaps, which may hide such messages.
    */
-  onMessage(handler: Handler<[message: NodeMessage]>): void;
+  onMessage(handler: Handler<[message: NodeMessage]>, options?: { readonly topic?: string }): void;
   /**
-   * Adds a handler that receives a snapshot of the members, and then each change.
-   *
-   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership.
+   * Adds a handler that runs once, after the node's log and what the node was missing from its reachable neighbors.
+   * Timers do not wait for the log, so start the timers that need current state from this handler.
    */
+  onCaughtUp(handler: Handler): void;
+  /** Adds a handler for a snapshot of the members, and then each change. Throws `INVALID_STATE` without membership. */
   onMemberChange(handler: Handler<[update: MemberUpdate]>): void;
   /** Calls the handler once, after `delay` milliseconds of network time. */
   callLater(delay: number, handler: Handler): Timer;
-  /** Calls the handler every `interval` milliseconds of network time. Missed calls are skipped. */
+  /** Calls the handler every `interval` milliseconds of network time. Missed calls are combined into one call. */
   callEvery(interval: number, handler: Handler): Timer;
 }
 
-/** A node that has an application. */
-interface Slot {
-  readonly node: Node;
-  readonly create: (app: Application) => unknown;
-  readonly instances: Map<string, unknown>;
-  startCount: number;
-  run: Run | undefined;
-}
+type Payload = NonNullable<api.LoopEvent['payload']>;
+type Factory = { readonly create: Handler<[Application]>; readonly instances: Map<string, unknown> };
+type Subscription = { readonly role: string; readonly handler: Handler<[never]>; readonly topic?: string | undefined };
 
-/** The state of an application between a start and a stop of its node. */
-interface Run {
+/** The loop's state for one instance of an application. */
+interface Task extends Factory {
+  readonly id: number;
   readonly name: string;
-  readonly messageHandlers: Handler<[NodeMessage]>[];
-  readonly memberHandlers: Handler<[MemberUpdate]>[];
-  state: 'running' | 'paused' | 'stopped';
-  /** Whether the function that creates the application has returned. */
-  hasStarted: boolean;
-  pauseCount: number;
-}
-
-interface ScheduledCall {
-  readonly handler: Handler;
-  /** The application that owns the timer, or undefined for a timer of the loop. */
-  readonly run: Run | undefined;
-  readonly interval: number | undefined;
-  /** Due time in milliseconds. If the timer was created between runs, the value is relative to the next run. */
-  due: number;
-  isRelative: boolean;
+  readonly subscriptions: Subscription[];
+  /** The handlers that have yet to receive the current event. */
+  remaining: Subscription[];
 }
 
 /**
- * Runs an application on each node of a network, or on a standalone node. Handlers and timers run one at a time, and
- * only during {@link EventLoop.runFor} and {@link EventLoop.runUntil}.
+ * Runs an application on each node of a network, or on a standalone node. Handlers run one at a time, and only during
+ * `start`, `runFor` and `runUntil`. In a network, a call that waits, such as a send with `minReplicas`, suspends only
+ * the handler's own application.
  *
  * In an emulated network, the same seed reproduces the same run. At one instant, starts and stops come first, then
- * messages and member changes, then timers. The clock is paused while a handler runs, unless the handler makes a
- * call that waits, such as a send with `minReplicas`. Promises that a handler does not await, `setTimeout`, `Date.now`,
- * `Math.random` and real sockets are not deterministic.
+ * messages and member changes, then timers. `setTimeout`, `Date.now` and `Math.random` are not deterministic.
  *
  * @example
  * ```ts
@@ -111,93 +89,113 @@ interface ScheduledCall {
  * ```
  */
 export class EventLoop implements AsyncDisposable {
-  private readonly source: EventSource;
-  private readonly slots = new Map<string, Slot>();
-  /** Pending timers, in the order in which they were created. */
-  private readonly timers = new Set<ScheduledCall>();
-  private readonly closeController = new AbortController();
-  private isActive = false;
+  private readonly network: Network | undefined;
+  private readonly source: NetworkSource | NodeSource;
+  private readonly factories: Factory[] = [];
+  private readonly tasks = new Map<number, Task>();
+  /** IDs of the tasks whose start function has not returned. */
+  private readonly starting = new Set<number>();
+  /** The running handler and the suspended handlers, by task ID. */
+  private readonly invocations = new Map<number, Invocation>();
+  private readonly timers = new Map<number, api.LoopTimer & { readonly callback: Handler }>();
+  private lastTimerId = 0;
+  /** The changes since the previous request. */
+  private unsent = api.RunEventLoopRequest.fromPartial({});
+  private batch = { events: [] as api.LoopEvent[], nodeChangeCount: 0, isStale: false };
+  private opening: Promise<void> | undefined;
+  private networkId: string | undefined;
+  /** Unix time at network time 0. Undefined in real time. */
+  private virtualStart: number | undefined;
+  private readonly clock = { time: 0, receivedAt: 0, wasRead: false };
+  private state: 'idle' | 'running' | 'waiting' = 'idle';
+  private closing: Promise<void> | undefined;
 
-  /** @throws {PeersterError} `INVALID_REQUEST` if the target is a node of a network. */
-  constructor(target: Network | Node) {
-    if (!(target instanceof Network) && target.isInNetwork)
+  /**
+   * @param target - A network, or a standalone node, whose application starts again after each lost connection.
+   * @param options - `clockSkew` is the maximum offset of each node's {@link Application.time} from the true time, in
+   *   milliseconds and in either direction. The offsets are drawn from the network's seed. Default: 0.
+   * @throws {PeersterError} `INVALID_REQUEST` for a node of a network, or for `clockSkew` with a standalone node.
+   */
+  constructor(
+    private readonly target: Network | Node,
+    private readonly options: { readonly clockSkew?: number } = {},
+  ) {
+    if (target instanceof Network) this.network = target;
+    else if (target.isInNetwork)
       throw invalidRequestError(
-        `${target.name} belongs to a network; pass the network to EventLoop, and the node to start`,
+        `${target.name} is a node of a network: pass the network, and select the node in start`,
       );
-    this.source = target instanceof Network ? new NetworkSource(target) : new NodeSource(target);
+    if (checkDuration('clockSkew', options.clockSkew ?? 0) > 0 && this.network === undefined)
+      throw invalidRequestError('clockSkew requires a network, because the offsets are drawn from its seed');
+    this.source = target instanceof Network ? new NetworkSource(target.rpc) : new NodeSource(target);
   }
 
   /**
-   * Runs an application on nodes. The applications of the nodes that are up have started when the call resolves.
+   * Starts an application on nodes, and runs until `create` has returned. In a handler, the start follows that handler.
    *
    * @param create - Called at every start of a node. It adds handlers and timers, and returns the application's state.
-   * @param nodes - Nodes, names, ranges or patterns. Default: all nodes.
+   * @param nodes - Nodes, names, ranges or patterns. Default: `*`. Patterns include the nodes that are added later.
    * @returns A live map from node name to the result of `create`. It contains only running and paused nodes.
    * @throws {PeersterError} `UNKNOWN_NODE`, `HANDLER_FAILED`, or `INVALID_STATE` if a node already has an application.
    */
   async start<T>(create: (app: Application) => T, ...nodes: NodeSelector[]): Promise<ReadonlyMap<string, Awaited<T>>> {
+    if (this.state !== 'idle' && handlerContext.getStore() === undefined)
+      throw invalidStateError('the event loop is already running: call start from a handler, or between runs');
     const instances = new Map<string, Awaited<T>>();
-    const add = async (signal: AbortSignal): Promise<void> => {
-      const selected = await this.source.select(nodes.length === 0 ? ['*'] : nodes.flat().map(nameOf));
-      if (selected.length === 0)
-        throw invalidRequestError('no nodes are selected; pass at least one node, or omit the argument for all nodes');
-      const taken = selected.find(({ name }) => this.slots.has(name));
-      if (taken !== undefined) throw invalidStateError(`${taken.name} already has an application; select other nodes`);
-      for (const node of selected)
-        this.slots.set(node.name, { node, create, instances, startCount: 0, run: undefined });
-      await this.source.add(selected);
-      await this.applyStateChanges(signal);
-    };
-    await (this.isActive ? add(this.closeController.signal) : this.activate(add));
+    const selection = api.NodeSelection.fromPartial(nodes.length === 0 ? { all: true } : requireNodes(...nodes));
+    const factoryId = this.factories.push({ create, instances }) - 1;
+    this.batch.isStale = true;
+    await this.exchange({ $case: 'start', value: { factoryId, nodes: selection } });
+    if (this.state === 'idle') await this.runUntil(() => this.starting.size === 0);
     return instances;
   }
 
-  /** Fetches the network time, in milliseconds. For a standalone node, time starts when the loop is created. */
+  /** Returns the Unix time in milliseconds, like {@link Application.time} but without skew. */
   async time(): Promise<number> {
-    await this.source.refresh();
-    return this.source.now();
+    if (this.state === 'idle' || this.networkId === undefined) await this.exchange(undefined);
+    return this.unixTime();
   }
 
-  /** Calls the handler once, after `delay` milliseconds. Between runs, the delay counts from the start of the next run. */
+  /** Like {@link Application.callLater}, but independent of any node. On an unused loop, the delay starts at first use. */
   callLater(delay: number, handler: Handler): Timer {
-    return this.schedule(delay, false, handler);
+    return this.schedule('delay', delay, handler);
   }
 
-  /** Calls the handler every `interval` milliseconds of network time. Missed calls are skipped. */
+  /** Like {@link Application.callEvery}, but independent of any node. */
   callEvery(interval: number, handler: Handler): Timer {
-    return this.schedule(interval, true, handler);
+    return this.schedule('interval', interval, handler);
   }
 
   /**
    * Runs the applications for `ms` milliseconds of network time. Default: until the signal is aborted.
    *
-   * @throws {PeersterError} `HANDLER_FAILED` if a handler throws. The handler's error is the `cause`.
+   * @throws {PeersterError} `HANDLER_FAILED` for a livelock, or if a handler throws an error, which is the `cause`.
    */
-  async runFor(ms = Number.POSITIVE_INFINITY, options: CallOptions = {}): Promise<void> {
-    await this.activate((signal) => this.run(ms, undefined, signal), options);
+  async runFor(ms = Number.POSITIVE_INFINITY, { signal }: CallOptions = {}): Promise<void> {
+    await this.run(ms, undefined, signal);
   }
 
   /**
-   * Runs the applications until the condition is true. The loop checks it after every handler, and at least every
-   * 100 ms of network time, so this method is also a general wait in a loop without applications.
+   * Runs the applications, if any, until the condition is true. The loop checks the condition after every handler. If
+   * the condition reads the clock or the network, the loop also checks it every 100 ms of network time.
    *
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms), or `HANDLER_FAILED`.
    */
   async runUntil(condition: () => boolean | Promise<boolean>, options: WaitOptions = {}): Promise<void> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
-    if (await this.activate((signal) => this.run(timeout, condition, signal), options)) return;
-    const explanation = await this.source.explain();
-    const limit = `${timeout} ms${this.source.isVirtual ? ' of virtual time' : ''}${this.describeSeed()}`;
-    const message = `the condition did not become true within ${limit}${explanation && `; ${explanation}`}`;
+    if (await this.run(timeout, condition, options.signal)) return;
+    const limit = `${timeout / 1_000} s of ${this.virtualStart === undefined ? 'real' : 'virtual'} time`;
+    let message = `the condition was still false after ${limit}${this.seedNote}`;
+    for (const each of [...this.invocations.values()].slice(0, 3))
+      message += `; ${each.description} is waiting for a call`;
+    const explanation = await this.network?.explain();
+    if (explanation?.converged === false) message += `: ${explanation.description}`;
     throw new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
   }
 
   /** Ends all applications and timers. A run in progress fails with `CLIENT_CLOSED`. The nodes keep running. */
   async close(): Promise<void> {
-    this.closeController.abort(
-      new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'the event loop is closed; create a new EventLoop'),
-    );
-    await this.source.close();
+    await (this.closing ??= this.source.close());
   }
 
   /** Calls {@link EventLoop.close} at the end of an `await using` block. */
@@ -205,188 +203,231 @@ export class EventLoop implements AsyncDisposable {
     return this.close();
   }
 
-  /** Runs an operation that may call handlers, after updating the time. */
-  private async activate<T>(act: (signal: AbortSignal) => Promise<T>, options: CallOptions = {}): Promise<T> {
-    const closing = this.closeController.signal;
-    closing.throwIfAborted();
-    if (this.isActive)
-      throw invalidStateError('the event loop is already running; in a handler, use callLater instead of waiting');
-    this.isActive = true;
+  /** Returns true as soon as the condition holds, or false after `ms` milliseconds. */
+  private async run(ms: number, condition: Handler | undefined, signal: AbortSignal | undefined): Promise<boolean> {
+    if (ms !== Number.POSITIVE_INFINITY) checkDuration('duration', ms);
+    if (this.state !== 'idle')
+      throw invalidStateError('the event loop is already running: in a handler, use callLater instead of waiting');
+    this.state = 'running';
+    signal?.addEventListener('abort', this.wake);
     try {
-      const now = await this.time();
-      for (const timer of this.timers) if (timer.isRelative) [timer.due, timer.isRelative] = [now + timer.due, false];
-      return await act(options.signal === undefined ? closing : AbortSignal.any([closing, options.signal]));
-    } catch (error) {
-      closing.throwIfAborted();
-      throw error;
+      await this.exchange(REFRESH);
+      const deadline = Number.isFinite(ms) ? toDuration(this.clock.time + ms) : undefined;
+      for (let hasEnded = false; ; hasEnded = await this.step({ deadline, hasCondition: condition !== undefined })) {
+        const isCurrent = !this.batch.isStale && this.starting.size === 0 && !isStartOrStop(this.batch.events[0]);
+        this.clock.wasRead = false;
+        if ((hasEnded || isCurrent) && (await condition?.())) return true;
+        if (hasEnded) return false;
+        signal?.throwIfAborted();
+      }
     } finally {
-      this.isActive = false;
+      signal?.removeEventListener('abort', this.wake);
+      this.state = 'idle';
     }
   }
 
-  /** Dispatches events and timers. Returns whether the condition became true within `ms` milliseconds. */
-  private async run(ms: number, condition: Handler | undefined, signal: AbortSignal): Promise<boolean> {
-    if (!(ms >= 0)) throw invalidRequestError(`invalid duration ${ms}: must be at least 0 ms`);
-    const { source } = this;
-    const end = source.now() + ms;
-    for (let hasEnded = false; ; ) {
-      if (condition !== undefined) {
-        await this.applyStateChanges(signal);
-        if (await condition()) return true;
-      }
-      if (hasEnded) return false;
-      const timer = this.nextTimer();
-      // In real time, wake up regularly, because code outside the loop may have added a timer.
-      const nextCheck = condition === undefined && source.isVirtual ? end : source.now() + CHECK_INTERVAL_MS;
-      const deadline = Math.min(timer?.due ?? end, nextCheck, end);
-      const event = await source.poll(deadline, signal);
-      if (event !== undefined) await this.dispatch(event, signal);
-      else if (timer !== undefined && timer.due <= deadline) await this.fire(timer, signal);
-      else hasEnded = deadline === end;
+  /** Runs at most one handler, or fetches a batch. Returns whether the run has reached its deadline. */
+  private async step(run: Pick<api.NextEvents, 'deadline' | 'hasCondition'>): Promise<boolean> {
+    const [event] = this.batch.events;
+    if (this.batch.isStale || this.closing !== undefined) await this.exchange(REFRESH);
+    else if (event !== undefined) await this.dispatch(event.taskId, event.payload as Payload);
+    else {
+      this.state = 'waiting';
+      const value = { ...run, wait: true, conditionReadClock: this.clock.wasRead };
+      const { outcome } = await this.exchange({ $case: 'next', value });
+      this.state = 'running';
+      return outcome?.$case === 'deadlineReached';
     }
+    return false;
   }
 
-  /** Dispatches all pending starts, stops and pauses, without advancing the clock. */
-  private async applyStateChanges(signal: AbortSignal): Promise<void> {
-    for (let event = await this.source.poll(PAST, signal); event; event = await this.source.poll(PAST, signal))
-      await this.dispatch(event, signal);
-  }
-
-  private async dispatch({ node, payload, hasMembership }: ApplicationEvent, signal: AbortSignal): Promise<void> {
-    const slot = this.slots.get(node) as Slot;
-    const { run } = slot;
-    if (payload?.$case === 'lifecycle' && payload.value === ApplicationLifecycle.APPLICATION_LIFECYCLE_STARTED)
-      return this.startRun(slot, hasMembership, signal);
-    if (run === undefined || payload === undefined) return;
-    const notify = async <T>(handlers: readonly Handler<[T]>[], value: T): Promise<void> => {
-      for (const [at, handler] of handlers.slice().entries()) {
-        if (at > 0) await this.applyStateChanges(signal);
-        if (run.state !== 'stopped') await this.invoke(run, () => handler(value), signal);
-      }
-    };
-    switch (payload.$case) {
-      case 'lifecycle':
-        return this.changeState(slot, run, payload.value);
-      case 'message':
-        return notify(run.messageHandlers, payload.value);
-      case 'memberSnapshot':
-        return notify(run.memberHandlers, { kind: 'snapshot', ...payload.value });
-      case 'memberChange':
-        return notify(run.memberHandlers, { kind: 'change', ...payload.value, member: payload.value.member as Member });
+  /** Handles the first event of the batch. The event stays in the batch until its last handler begins. */
+  private async dispatch(id: number, payload: Payload): Promise<void> {
+    const [task, [role, argument]] = [this.tasks.get(id), toDelivery(payload)];
+    if (task?.remaining.length === 0)
+      task.remaining = task.subscriptions.filter((each) => each.role === role && matchesTopic(each, payload));
+    const handler = role && task?.remaining.shift()?.handler;
+    if (!handler || task?.remaining.length === 0) {
+      this.batch.events.shift();
+      this.unsent.consumedEventCount++;
     }
+    if (handler) return this.invoke(id, describe(role, handler, task), () => handler(argument as never));
+    if (payload.$case === 'started') return this.startTask(id, payload.value);
+    if (payload.$case === 'stopped') return this.stopTask(id);
+    if (payload.$case === 'resumed') return this.serve(id, payload.value);
+    const timer = payload.$case === 'timerId' && this.timers.get(payload.value);
+    if (!timer) return;
+    if (timer.interval === undefined) this.timers.delete(timer.id);
+    await this.invoke(id, timer.handler, timer.callback);
   }
 
-  private changeState(slot: Slot, run: Run, lifecycle: ApplicationLifecycle): void {
-    if (lifecycle === ApplicationLifecycle.APPLICATION_LIFECYCLE_RESUMED) run.state = 'running';
-    if (lifecycle === ApplicationLifecycle.APPLICATION_LIFECYCLE_PAUSED) {
-      run.state = 'paused';
-      run.pauseCount++;
-    }
-    if (lifecycle !== ApplicationLifecycle.APPLICATION_LIFECYCLE_STOPPED) return;
-    run.state = 'stopped';
-    slot.run = undefined;
-    slot.instances.delete(run.name);
-  }
-
-  private async startRun(slot: Slot, hasMembership: boolean, signal: AbortSignal): Promise<void> {
-    const { node } = slot;
-    const { name } = node;
-    const run: Run = {
-      name,
-      messageHandlers: [],
-      memberHandlers: [],
-      state: 'running',
-      hasStarted: false,
-      pauseCount: 0,
-    };
-    slot.run = run;
+  private startTask(id: number, { node: name, factoryId, ...started }: api.ApplicationStarted): Promise<void> {
+    const task: Task = { ...(this.factories[factoryId] as Factory), id, name, subscriptions: [], remaining: [] };
     const app: Application = {
-      node,
+      node: this.target instanceof Network ? this.target.node(name) : this.target,
       name,
-      time: () => this.source.now(),
-      random: createRandom(`${this.source.seed ?? randomUUID()}/${name}/${slot.startCount++}`),
-      onMessage: (handler) => void run.messageHandlers.push(handler),
+      time: () => this.unixTime() + Number(started.clockOffsetMicros) / 1_000,
+      random: createRandom(started.randomSeed || randomUUID()),
+      onMessage: (handler, { topic } = {}) => void task.subscriptions.push({ role: 'message handler', handler, topic }),
+      onCaughtUp: (handler) => void task.subscriptions.push({ role: 'catch-up handler', handler }),
       onMemberChange: (handler) => {
-        if (!hasMembership)
-          throw invalidStateError(`${name} runs without membership; start it with the join or membership option`);
-        run.memberHandlers.push(handler);
+        if (!started.hasMembership)
+          throw invalidStateError(`${name} runs without membership: start it with the join or membership option`);
+        task.subscriptions.push({ role: 'member handler', handler });
       },
-      callLater: (delay, handler) => this.schedule(delay, false, handler, run),
-      callEvery: (interval, handler) => this.schedule(interval, true, handler, run),
+      callLater: (delay, handler) => this.schedule('delay', delay, handler, task),
+      callEvery: (interval, handler) => this.schedule('interval', interval, handler, task),
     };
-    const create = async (): Promise<void> => {
-      const instance = await slot.create(app);
-      run.hasStarted = true;
-      if (slot.run === run) slot.instances.set(name, instance);
-    };
+    this.tasks.set(id, task);
+    this.starting.add(id);
+    return this.invoke(id, describe('start function', task.create, task), async () => {
+      const instance = await task.create(app);
+      if (this.starting.delete(id)) task.instances.set(name, instance);
+    });
+  }
+
+  private stopTask(id: number): void {
+    const task = this.tasks.get(id);
+    task?.instances.delete(task.name);
+    for (const each of [this.tasks, this.starting, this.invocations]) each.delete(id);
+    for (const timer of this.timers.values()) if (timer.taskId === id) this.cancel(timer.id);
+  }
+
+  private invoke(taskId: number, description: string, handler: Handler): Promise<void> {
+    const invocation = new Invocation(description);
+    this.invocations.set(taskId, invocation);
+    // Code that outlives its handler, for example by awaiting a timer, becomes part of the handler that wakes it.
+    const current = () => (invocation.hasEnded ? this.invocations.get(taskId) : invocation);
+    const find = (networks: object) => (networks === this.network?.rpc ? current() : undefined);
+    void handlerContext.run(find, () => invocation.start(handler));
+    return this.serve(taskId, undefined);
+  }
+
+  /** Serves the calls of a handler until the handler ends or the server suspends it. */
+  private async serve(taskId: number, firstResult: api.CallResult | undefined): Promise<void> {
+    const invocation = this.invocations.get(taskId);
     try {
-      await this.invoke(run, create, signal);
+      for (let result = firstResult; invocation !== undefined; ) {
+        const handler = invocation.description;
+        const call = await invocation.advance(result).catch((cause) => this.fail(taskId, handler, cause));
+        if (!call) return void this.invocations.delete(taskId);
+        const { outcome } = await this.exchange({
+          $case: 'call',
+          value: { ...call, taskId, handler, timeout: undefined },
+        });
+        if (outcome?.$case !== 'result') return;
+        result = outcome.value;
+      }
     } catch (error) {
-      run.state = 'stopped'; // Discard the handlers and timers that the failed start has added.
+      this.invocations.delete(taskId);
+      if (this.starting.has(taskId)) this.stopTask(taskId);
       throw error;
     }
   }
 
-  private schedule(ms: number, isPeriodic: boolean, handler: Handler, run?: Run): Timer {
-    if (isPeriodic && !(ms > 0)) throw invalidRequestError(`invalid interval ${ms}: must be more than 0 ms`);
-    if (!(ms >= 0)) throw invalidRequestError(`invalid delay ${ms}: must be at least 0 ms`);
-    const isRelative = !this.isActive;
-    const due = isRelative ? ms : this.source.now() + ms;
-    const timer = { handler, run, interval: isPeriodic ? ms : undefined, due, isRelative };
-    this.timers.add(timer);
-    return { cancel: () => void this.timers.delete(timer) };
+  /** Throws HANDLER_FAILED, unless the application has crashed together with its node. */
+  private async fail(id: number, handler: string, cause: unknown): Promise<void> {
+    const message = `${handler} failed at ${(this.now / 1_000).toFixed(3)} s${this.seedNote}: ${String(cause)}`;
+    const response = cause instanceof PeersterError ? await this.exchange(REFRESH) : undefined;
+    if (response?.batch?.events.some(({ taskId, payload }) => taskId === id && payload?.$case === 'stopped')) return;
+    throw Object.assign(new PeersterError(Status.ABORTED, 'HANDLER_FAILED', message), { cause });
   }
 
-  private nextTimer(): ScheduledCall | undefined {
-    let next: ScheduledCall | undefined;
-    for (const timer of this.timers) {
-      if (timer.run?.state === 'stopped') this.timers.delete(timer);
-      else if (timer.run?.state !== 'paused' && (next === undefined || timer.due < next.due)) next = timer;
+  private schedule(kind: 'delay' | 'interval', ms: number, callback: Handler, task?: Task): Timer {
+    if (kind === 'interval' && ms === 0) throw invalidRequestError('invalid interval 0: must be positive');
+    const [id, dueTime] = [++this.lastTimerId, toDuration(this.now + checkDuration(kind, ms))];
+    const interval = kind === 'interval' ? toDuration(ms) : undefined;
+    const timer = {
+      id,
+      taskId: task?.id ?? 0,
+      dueTime,
+      interval,
+      handler: describe('timer', callback, task),
+      callback,
+    };
+    if (task === undefined || this.tasks.has(task.id)) {
+      this.timers.set(id, timer);
+      this.unsent.newTimers.push(timer);
+      this.wake();
     }
-    return next;
+    return { cancel: () => this.cancel(id) };
   }
 
-  private async fire(timer: ScheduledCall, signal: AbortSignal): Promise<void> {
-    const { interval, run, handler } = timer;
-    // Code outside the loop may have canceled the timer during the poll.
-    if (!this.timers.has(timer)) return;
-    if (interval === undefined) this.timers.delete(timer);
-    else timer.due += interval;
-    await this.invoke(run, handler, signal);
-    if (interval === undefined) return;
-    // Poll for the time, which the handler may have advanced. A timer that is always overdue would block all messages.
-    await this.applyStateChanges(signal);
-    timer.due += interval * Math.max(0, Math.ceil((this.source.now() - timer.due) / interval));
+  private cancel(id: number): void {
+    if (this.timers.delete(id)) this.unsent.canceledTimerIds.push(id);
   }
 
-  /** Calls a handler. Throws HANDLER_FAILED, unless the handler failed because its own node stopped or was paused. */
-  private async invoke(run: Run | undefined, handler: Handler, signal: AbortSignal): Promise<void> {
-    const [time, pauseCount] = [this.source.now(), run?.pauseCount];
-    try {
-      await handler();
-    } catch (cause) {
-      const owner = run === undefined ? 'a timer of the loop' : `the application on ${run.name}`;
-      const message = `${owner} failed at ${Number(time.toFixed(3))} ms${this.describeSeed()}: ${String(cause)}`;
-      if (run !== undefined && cause instanceof PeersterError && cause.reason !== 'HANDLER_FAILED') {
-        const attempts = cause.isTransient && !this.source.isVirtual ? STOP_NOTICE.attempts : 1;
-        for (let attempt = 0; attempt < attempts; attempt++) {
-          if (attempt > 0) await sleep(STOP_NOTICE.intervalMs);
-          await this.applyStateChanges(signal);
-          if (run.state === 'stopped') return;
-          // A start that a pause has interrupted cannot be skipped, because the node would have no instance.
-          if (run.hasStarted && cause.isTransient && run.pauseCount !== pauseCount) {
-            console.warn(`peerster: ${message}; the node was paused, so the rest of the handler was skipped`);
-            return;
-          }
-        }
-      }
-      throw Object.assign(new PeersterError(Status.ABORTED, 'HANDLER_FAILED', message), { cause });
-    }
+  private readonly wake = (): void => {
+    if (this.state === 'waiting' && this.closing === undefined) this.source.interrupt();
+  };
+
+  private async open(): Promise<void> {
+    const value = { network: this.network?.name ?? '', clockSkew: toDuration(this.options.clockSkew ?? 0) };
+    const request = api.RunEventLoopRequest.fromPartial({ action: { $case: 'open', value } });
+    const { state, outcome } = await this.source.exchange(request);
+    const start = outcome?.$case === 'opened' ? outcome.value.virtualStartTime : undefined;
+    [this.networkId, this.virtualStart] = [state?.networkId, start && fromTimestamp(start)];
+    this.observe(state);
+    stateListeners.add(new WeakRef(this.observe));
+    for (const timer of this.unsent.newTimers) timer.dueTime = toDuration(this.now + fromDuration(timer.dueTime));
   }
 
-  private describeSeed(): string {
-    return this.source.seed === undefined ? '' : ` (seed ${this.source.seed})`;
+  /** Sends an action together with everything that has happened since the previous request. */
+  private async exchange(action: api.RunEventLoopRequest['action']): Promise<api.RunEventLoopResponse> {
+    if (this.networkId === undefined && this.closing === undefined) await (this.opening ??= this.open());
+    if (this.closing !== undefined) throw loopClosedError();
+    const request = { ...this.unsent, action };
+    this.unsent = api.RunEventLoopRequest.fromPartial({});
+    const { state, batch, outcome } = await this.source.exchange(request);
+    if (batch !== undefined) this.batch = { ...batch, nodeChangeCount: state?.nodeChangeCount ?? 0, isStale: false };
+    this.observe(state);
+    if (outcome?.$case === 'livelock') throw new PeersterError(Status.ABORTED, 'HANDLER_FAILED', outcome.value);
+    if (outcome?.$case === 'error') throw await fromCallError(outcome.value);
+    return { state, batch, outcome };
   }
+
+  private readonly observe = (state: api.NetworkState | undefined): void => {
+    if (state === undefined || state.networkId !== this.networkId) return;
+    [this.clock.time, this.clock.receivedAt] = [Math.max(this.clock.time, fromDuration(state.time)), performance.now()];
+    this.batch.isStale ||= state.nodeChangeCount > this.batch.nodeChangeCount;
+  };
+
+  /** The network time in milliseconds, or 0 until the loop is open. */
+  private get now(): number {
+    const isReal = this.networkId !== undefined && this.virtualStart === undefined;
+    return this.clock.time + (isReal ? performance.now() - this.clock.receivedAt : 0);
+  }
+
+  private unixTime(): number {
+    this.clock.wasRead = true;
+    return this.virtualStart === undefined ? Date.now() : this.virtualStart + this.now;
+  }
+
+  private get seedNote(): string {
+    return this.network === undefined ? '' : ` (seed ${this.network.seed})`;
+  }
+}
+
+/** Returns the role of the handlers that receive an event, and their argument. */
+function toDelivery({ $case, value }: Payload): [role?: string, argument?: unknown] {
+  if ($case === 'message') return ['message handler', value];
+  if ($case === 'memberSnapshot') return ['member handler', { kind: 'snapshot', ...value }];
+  if ($case === 'memberChange') return ['member handler', { kind: 'change', ...value }];
+  return $case === 'caughtUp' ? ['catch-up handler'] : [];
+}
+
+function matchesTopic({ topic }: Subscription, { $case, value }: Payload): boolean {
+  return topic === undefined || $case !== 'message' || value.topic === topic || value.gap !== undefined;
+}
+
+/** Names a handler for error messages. */
+function describe(role: string, { name }: Handler<[never]>, task: Task | undefined): string {
+  return `the ${role}${name && ` ${name}`} of ${task?.name ?? 'the event loop'}`;
+}
+
+function checkDuration(label: string, ms: number): number {
+  if (Number.isFinite(ms) && ms >= 0) return ms;
+  throw invalidRequestError(`invalid ${label} ${ms}: must be a finite, non-negative number of milliseconds`);
 }
 
 /** Returns a generator of numbers in [0, 1) that hashes the key and a counter. */

@@ -1,236 +1,184 @@
-// The two sources of events for `EventLoop`: a network, through PollEventLoop, and a standalone node, through watches.
+// The two sources of events for `EventLoop`. Both respond to the requests of NetworkService.RunEventLoop.
 
 import { EventEmitter, once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Readable } from 'node:stream';
 import { Status } from 'nice-grpc-common';
-import {
-  type ApplicationEvent,
-  ApplicationLifecycle,
-  NetworkEngine,
-} from '../../../src/gen/peerster/v1alpha/network.js';
-import { fromDuration, toDuration } from './durations.js';
-import { asTransientError, PeersterError } from './errors.js';
-import type { Network } from './network.js';
+import type { WatchMembersResponse, WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
+import type * as api from '../../../src/gen/peerster/v1alpha/network.js';
+import { fromDuration, fromTimestamp, toDuration } from './durations.js';
+import { asTransientError, CLIENT_CLOSED, invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import type { Node } from './node.js';
-import { MAX_TIMER_MS, MIN_BACKOFF_MS } from './timeouts.js';
+import { MAX_TIMER_MS } from './timeouts.js';
 
-/** A deadline that has always passed, so that a poll returns only lifecycle events. */
-export const PAST = -1_000;
+/** For a standalone node, the maximum time between two checks of a condition, or two attempts to reconnect. */
+const CHECK_INTERVAL_MS = 100;
+/** Number of events at which a standalone node's watches pause, so that a backlog cannot delay the timers for long. */
+const MAX_QUEUED_EVENTS = 16;
 
-/** Provides an event loop with nodes, events and time. All times are in milliseconds. */
-export interface EventSource {
-  readonly isVirtual: boolean;
-  /** The network's seed. Undefined for a standalone node. */
-  readonly seed: bigint | undefined;
-  /** Returns the current time, or in virtual time, the time of the latest response. */
-  now(): number;
-  /** Fetches the time and the seed. */
-  refresh(): Promise<void>;
-  /** Returns the nodes that names, ranges and patterns select, in the order of the network. */
-  select(selectors: readonly string[]): Promise<readonly Node[]>;
-  /** Starts reporting the events of the nodes. */
-  add(nodes: readonly Node[]): Promise<void>;
-  /** Returns the next event, or undefined when the deadline is reached. */
-  poll(deadline: number, signal: AbortSignal): Promise<ApplicationEvent | undefined>;
-  /** Describes why the network has not converged. Returns an empty string if it has. */
-  explain(): Promise<string>;
-  close(): Promise<void>;
+export function loopClosedError(): PeersterError {
+  return new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'the event loop is closed');
 }
 
-/** The events of a network's nodes. */
-export class NetworkSource implements EventSource {
-  isVirtual = true;
-  seed: bigint | undefined;
-  private readonly request = { loopId: '', nodes: [] as string[], eventCount: 0n };
-  private time = 0;
-  private receivedAt = 0;
+export function isStartOrStop(event: api.LoopEvent | undefined): boolean {
+  return event?.payload?.$case === 'started' || event?.payload?.$case === 'stopped';
+}
 
-  constructor(private readonly network: Network) {}
+/** The stream to a network server, which orders all events. */
+export class NetworkSource {
+  private readonly requests = new Readable({ objectMode: true, read: () => {} });
+  private readonly responses: AsyncIterator<api.RunEventLoopResponse, undefined>;
 
-  now(): number {
-    return this.time + (this.isVirtual ? 0 : performance.now() - this.receivedAt);
+  constructor(rpc: api.NetworkServiceClient) {
+    this.responses = rpc.runEventLoop(this.requests)[Symbol.asyncIterator]();
   }
 
-  async refresh(): Promise<void> {
-    const { rpc, name } = this.network;
-    const { network } = await rpc.getNetwork({ network: name });
-    this.isVirtual = network?.engine === NetworkEngine.NETWORK_ENGINE_EMULATED;
-    this.seed = network?.seed;
-    [this.time, this.receivedAt] = [fromDuration(network?.time), performance.now()];
+  async exchange(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
+    this.requests.push(request);
+    return (await this.responses.next()).value ?? Promise.reject(loopClosedError());
   }
 
-  async select(selectors: readonly string[]): Promise<readonly Node[]> {
-    await this.network.nodeStatuses();
-    const names = this.network.nodes.map(({ name }) => name);
-    const selected = new Set(selectors.flatMap((selector) => resolveSelector(selector, names)));
-    return names.filter((name) => selected.has(name)).map((name) => this.network.node(name));
-  }
-
-  async add(nodes: readonly Node[]): Promise<void> {
-    for (const { name } of nodes) this.request.nodes.push(name);
-  }
-
-  async poll(deadline: number, signal: AbortSignal): Promise<ApplicationEvent | undefined> {
-    const { request, network } = this;
-    const { loopId, time, event } = await network.rpc.pollEventLoop(
-      { ...request, network: network.name, deadline: toDuration(deadline) },
-      { signal },
-    );
-    request.loopId = loopId;
-    if (event !== undefined) request.eventCount++;
-    [this.time, this.receivedAt] = [fromDuration(time), performance.now()];
-    return event;
-  }
-
-  async explain(): Promise<string> {
-    const { converged, description } = await this.network.explain();
-    return converged ? '' : description;
+  interrupt(): void {
+    this.requests.push({ action: { $case: 'interrupt', value: true } });
   }
 
   async close(): Promise<void> {
-    const { rpc, name } = this.network;
-    const { loopId } = this.request;
-    // The call fails if the network or the connection is gone. The server limits the number of abandoned loops.
-    if (loopId !== '') await rpc.pollEventLoop({ network: name, loopId, deadline: toDuration(PAST) }).catch(() => {});
+    this.requests.push(null);
+    await this.responses.next().catch(() => {}); // The network may be gone, and the loop with it.
   }
 }
 
-/** Returns the names that a name, a range or a pattern selects. Throws UNKNOWN_NODE if there are none. */
-function resolveSelector(selector: string, names: readonly string[]): readonly string[] {
-  if (names.includes(selector)) return [selector];
-  const [first = -1, last = -1] = selector.split('..').map((name) => names.indexOf(name));
-  const source = selector
-    .replace(/[$()+.[\\\]^{|}]/g, '\\$&')
-    .replaceAll('*', '.*')
-    .replaceAll('?', '.');
-  const pattern = new RegExp(`^${source}$`, 'u');
-  const found = first >= 0 && last >= 0 ? names.slice(first, last + 1) : names.filter((name) => pattern.test(name));
-  if (found.length > 0) return found;
-  throw new PeersterError(Status.NOT_FOUND, 'UNKNOWN_NODE', `no node matches "${selector}"; see network.nodes`);
-}
-
-/** Number of queued events at which the readers of a standalone node stop reading. */
-const MAX_QUEUED_EVENTS = 1_000;
-
-type Payload = NonNullable<ApplicationEvent['payload']>;
-
-/** The events of a standalone node. A lost connection stops the application, and a reconnection starts it again. */
-export class NodeSource implements EventSource {
-  readonly isVirtual = false;
-  readonly seed = undefined;
-  private readonly startedAt = performance.now();
-  private readonly closeController = new AbortController();
-  /** Emits `change` whenever the queue or the failure changes. */
+/** The watches of a standalone node, and timers. Each connection to the node starts the application again. */
+export class NodeSource {
+  private readonly events: api.LoopEvent[] = [];
+  /** Emits `ready` to end a wait for events, and `consumed` when the queue shrinks. */
   private readonly changes = new EventEmitter();
-  /** Lifecycle events come first, because a stop discards all other events. */
-  private queue: ApplicationEvent[] = [];
+  private readonly timers = new Map<number, api.LoopTimer & { readonly timeout: NodeJS.Timeout }>();
+  private readonly createdAt = performance.now();
+  private connection: { readonly controller: AbortController; readonly startTime: number } | undefined;
   private failure: Error | undefined;
-  private following: Promise<void> | undefined;
-  /** The deadline of the poll that returned the latest message or member change. */
-  private servedDeadline: number | undefined;
+  private factoryId = 0;
+  private taskId = 0;
+  private lastBatchAt = 0;
 
   constructor(private readonly node: Node) {}
 
-  now(): number {
-    return performance.now() - this.startedAt;
+  async exchange({ action, ...request }: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
+    for (const { payload } of this.events.splice(0, request.consumedEventCount))
+      if (payload?.$case === 'timerId') this.rearm(payload.value);
+    this.changes.emit('consumed');
+    for (const timer of request.newTimers) this.arm(timer);
+    for (const id of request.canceledTimerIds) this.disarm(id);
+    if (action?.$case === 'start') await this.start(action.value);
+    const reply = action?.$case === 'next' ? await this.next(action.value) : {};
+    const state = { networkId: '', time: toDuration(this.now), nodeChangeCount: 0 };
+    return { state, batch: undefined, outcome: undefined, ...reply };
   }
 
-  async refresh(): Promise<void> {}
-
-  async select(selectors: readonly string[]): Promise<readonly Node[]> {
-    const { name } = await this.node.info();
-    for (const selector of selectors) resolveSelector(selector, [name]);
-    return [this.node];
-  }
-
-  async add(): Promise<void> {
-    this.following = this.follow();
-    await once(this.changes, 'change');
-  }
-
-  async poll(deadline: number, signal: AbortSignal): Promise<ApplicationEvent | undefined> {
-    const isLate = deadline < this.now();
-    // Let the readers and abort signals run even if timers are always due.
-    if (isLate) await new Promise(setImmediate);
-    // Return one event per deadline even if it has passed. Otherwise, overdue timers could block all messages.
-    const mayDeliver = !isLate || (deadline >= 0 && deadline !== this.servedDeadline);
-    for (;;) {
-      signal.throwIfAborted();
-      if (this.failure !== undefined) throw this.failure;
-      const isLifecycle = this.queue[0]?.payload?.$case === 'lifecycle';
-      if (this.queue.length > 0 && (mayDeliver || isLifecycle)) {
-        if (!isLifecycle) this.servedDeadline = deadline;
-        this.changes.emit('change');
-        return this.queue.shift();
-      }
-      if (this.now() >= deadline) return undefined;
-      const timer = setTimeout(() => this.changes.emit('change'), Math.min(deadline - this.now(), MAX_TIMER_MS));
-      await once(this.changes, 'change', { signal }).finally(() => clearTimeout(timer));
-    }
-  }
-
-  async explain(): Promise<string> {
-    return '';
+  interrupt(): void {
+    this.changes.emit('ready');
   }
 
   async close(): Promise<void> {
-    this.closeController.abort();
-    await this.following;
+    this.disconnect(loopClosedError());
+    for (const id of this.timers.keys()) this.disarm(id);
   }
 
-  private async follow(): Promise<void> {
-    const { signal } = this.closeController;
-    for (let isFirst = true; !signal.aborted && this.failure === undefined; isFirst = false) {
-      const connection = new AbortController();
-      let hasStarted = false;
-      try {
-        await this.read(AbortSignal.any([signal, connection.signal]), () => (hasStarted = true));
-      } catch (error) {
-        if (asTransientError(error) === undefined || (isFirst && !hasStarted)) this.failure = error as Error;
-      }
-      connection.abort();
-      this.queue = this.queue.filter(({ payload }) => payload?.$case === 'lifecycle');
-      if (hasStarted) this.push({ $case: 'lifecycle', value: ApplicationLifecycle.APPLICATION_LIFECYCLE_STOPPED });
-      this.changes.emit('change');
-      await sleep(MIN_BACKOFF_MS, undefined, { signal }).catch(() => {});
+  private get now(): number {
+    return performance.now() - this.createdAt;
+  }
+
+  private async start({ factoryId, nodes }: api.StartApplications): Promise<void> {
+    const { name } = await this.node.info();
+    if (this.taskId > 0) throw invalidStateError(`${name} already has an application: use another EventLoop`);
+    if (nodes?.names.some((each) => each !== name))
+      throw invalidRequestError(`invalid nodes ${nodes.names.join(', ')}: the loop has only the node ${name}`);
+    this.factoryId = factoryId;
+    await this.connect();
+  }
+
+  private async next({ wait, deadline }: api.NextEvents): Promise<Partial<api.RunEventLoopResponse>> {
+    const end = deadline === undefined ? Number.POSITIVE_INFINITY : fromDuration(deadline);
+    if (this.lastBatchAt > end) return { outcome: { $case: 'deadlineReached', value: true } };
+    if (wait) {
+      const timeout = setTimeout(() => this.interrupt(), Math.max(0, Math.min(end - this.now, CHECK_INTERVAL_MS)));
+      if (this.events.length === 0) await once(this.changes, 'ready');
+      clearTimeout(timeout);
+      await new Promise((resolve) => setImmediate(resolve)); // A backlog must not starve timers and sockets.
+      this.lastBatchAt = this.now;
     }
+    // The watches report a lost connection only after their buffered messages, so check it at the start of a run too.
+    if (this.taskId > 0 && !(wait && this.connection)) await this.connect().catch((error) => this.disconnect(error));
+    if (this.failure !== undefined) throw this.failure;
+    return { batch: { events: [...this.events.sort((a, b) => Number(isStartOrStop(b)) - Number(isStartOrStop(a)))] } };
   }
 
-  /** Reads the node's watches until one of them ends. */
-  private async read(signal: AbortSignal, onStart: () => void): Promise<void> {
-    const { rpc } = this.node;
-    const hasMembership = await rpc.listMembers({ pageSize: 1 }, { signal }).then(
-      () => true,
-      (error: PeersterError) => (error.reason === 'INVALID_STATE' ? false : Promise.reject(error)),
-    );
-    onStart();
-    this.push({ $case: 'lifecycle', value: ApplicationLifecycle.APPLICATION_LIFECYCLE_STARTED }, hasMembership);
-    const enqueue = async (payload: Payload): Promise<void> => {
-      while (this.queue.length >= MAX_QUEUED_EVENTS) await once(this.changes, 'change', { signal });
-      if (!signal.aborted) this.push(payload);
-    };
-    const readMessages = async (): Promise<void> => {
-      for await (const { event } of rpc.watchRumors({ fromBeginning: true }, { signal }))
-        for (const value of event?.$case === 'batch' ? event.value.messages : [])
-          await enqueue({ $case: 'message', value });
-    };
-    if (!hasMembership) return readMessages();
-    await new Promise<void>((resolve, reject) => {
-      const readMembers = async (): Promise<void> => {
-        let messages: Promise<void> | undefined;
-        for await (const { event } of rpc.watchMembers({}, { signal })) {
-          if (event?.$case === 'snapshot') await enqueue({ $case: 'memberSnapshot', value: event.value });
-          else if (event?.$case === 'change') await enqueue({ $case: 'memberChange', value: event.value });
-          // The first snapshot precedes all messages.
-          messages ??= readMessages().then(resolve, reject);
+  /** Starts the application, unless it is already connected to the node's current process. */
+  private async connect(): Promise<void> {
+    const { name: node, membership, startTime } = await this.node.info();
+    if (this.failure !== undefined || this.connection?.startTime === fromTimestamp(startTime)) return;
+    this.disconnect();
+    this.connection = { controller: new AbortController(), startTime: fromTimestamp(startTime) };
+    const [{ rpc }, { signal }, hasMembership] = [this.node, this.connection.controller, membership !== undefined];
+    const value = { node, factoryId: this.factoryId, hasMembership, randomSeed: '', clockOffsetMicros: 0n };
+    this.push({ $case: 'started', value }, ++this.taskId);
+    // The first member snapshot precedes all messages.
+    if (hasMembership)
+      await new Promise<void>((done) => void this.read(rpc.watchMembers({}, { signal }), signal, done));
+    void this.read(rpc.watchRumors({ fromBeginning: true, reportCaughtUp: true }, { signal }), signal);
+  }
+
+  private async read(watch: Watch, signal: AbortSignal, onProgress?: () => void): Promise<void> {
+    try {
+      for await (const { event } of watch) {
+        onProgress?.();
+        signal.throwIfAborted();
+        if (event?.$case === 'snapshot') this.push({ $case: 'memberSnapshot', value: event.value });
+        if (event?.$case === 'change') this.push({ $case: 'memberChange', value: event.value });
+        if (event?.$case === 'caughtUp') this.push(event);
+        for (const value of event?.$case === 'batch' ? event.value.messages : []) {
+          if (this.events.length >= MAX_QUEUED_EVENTS) await once(this.changes, 'consumed', { signal });
+          this.push({ $case: 'message', value });
         }
-      };
-      readMembers().then(resolve, reject);
-    });
+      }
+      if (!signal.aborted) this.disconnect();
+    } catch (error) {
+      if (!signal.aborted) this.disconnect(error);
+    }
+    onProgress?.();
   }
 
-  private push(payload: Payload, hasMembership = false): void {
-    this.queue.push({ node: this.node.name, payload, hasMembership });
-    this.changes.emit('change');
+  /** Stops the application. An error that a reconnection cannot fix also ends the run. */
+  private disconnect(error?: unknown): void {
+    if (asTransientError(error) === undefined) this.failure ??= error as Error | undefined;
+    if (this.connection !== undefined) this.push({ $case: 'stopped', value: true });
+    this.connection?.controller.abort();
+    this.connection = undefined;
+  }
+
+  private push(payload: api.LoopEvent['payload'], taskId = this.taskId): void {
+    this.events.push({ taskId, payload });
+    this.interrupt();
+  }
+
+  private arm(timer: api.LoopTimer): void {
+    const delay = Math.max(0, Math.ceil(fromDuration(timer.dueTime) - this.now));
+    const fire = () =>
+      delay > MAX_TIMER_MS ? this.arm(timer) : this.push({ $case: 'timerId', value: timer.id }, timer.taskId);
+    this.timers.set(timer.id, { ...timer, timeout: setTimeout(fire, Math.min(delay, MAX_TIMER_MS)) });
+  }
+
+  private disarm(id: number): void {
+    clearTimeout(this.timers.get(id)?.timeout);
+    this.timers.delete(id);
+  }
+
+  /** Schedules the next call of a timer that has fired, and skips the calls that the timer has missed. */
+  private rearm(id: number): void {
+    const timer = this.timers.get(id);
+    if (timer?.interval === undefined) return this.disarm(id);
+    const [due, interval] = [fromDuration(timer.dueTime), fromDuration(timer.interval)];
+    this.arm({ ...timer, dueTime: toDuration(due + interval * Math.max(1, Math.ceil((this.now - due) / interval))) });
   }
 }
+
+type Watch = AsyncIterable<WatchRumorsResponse | WatchMembersResponse>;

@@ -1,12 +1,13 @@
 // Connections that open on first use, so that a program that only emulates networks never loads gRPC. A lazy
 // connection also tracks its calls and cancels them when it is closed.
 
-import { type CallOptions, Status } from 'nice-grpc-common';
+import { type CallOptions, type Metadata, Status } from 'nice-grpc-common';
 import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { CLIENT_CLOSED, explainTimeout, PeersterError, requireRealNextTick } from './errors.js';
+import { handlerContext, type Invocation, reportState } from './handler-calls.js';
 
 /**
  * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
@@ -25,10 +26,19 @@ export function connectLazily(address: string, credentials: Credentials = {}): S
 export function createLazyConnection(address: string, connect: () => Promise<ServerConnection>): ServerConnection {
   const open = once(connect);
   const calls = new ActiveCalls();
+  const findHandler = () => handlerContext.getStore()?.(networks);
+  const networks: ServerConnection['networks'] = createLazyClient(
+    NetworkServiceDefinition,
+    { calls, findHandler },
+    async () => (await open()).networks,
+  );
   return {
     address,
-    networks: createLazyClient(NetworkServiceDefinition, calls, async () => (await open()).networks),
-    node: (target) => createLazyClient(NodeServiceDefinition, calls, async () => (await open()).node(target)),
+    networks,
+    node: (target) =>
+      createLazyClient(NodeServiceDefinition, { calls, findHandler, node: target.node }, async () =>
+        (await open()).node(target),
+      ),
     close: async () => {
       calls.close();
       // Ignore a failure to connect. The calls that needed the connection have already reported it.
@@ -40,20 +50,45 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
 
 interface ServiceDefinition {
   readonly fullName: string;
-  readonly methods: Readonly<Record<string, { readonly name: string; readonly responseStream: boolean }>>;
+  readonly methods: Readonly<Record<string, MethodDefinition>>;
+}
+interface MethodDefinition {
+  readonly name: string;
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
+  readonly requestType: { fromPartial(message: never): unknown; encode(message: never): { finish(): Uint8Array } };
+  readonly responseType: { decode(bytes: Uint8Array): unknown };
+}
+interface Route {
+  readonly calls: ActiveCalls;
+  /** Returns the event loop handler on whose behalf the current call is made, if any. */
+  readonly findHandler: () => Invocation | undefined;
+  readonly node?: string | undefined;
 }
 type Method = (request: unknown, options?: CallOptions) => unknown;
 
 /** Returns a client that calls `create` on first use and forwards every call to the result. */
 function createLazyClient<Client extends object>(
   { fullName, methods }: ServiceDefinition,
-  calls: ActiveCalls,
+  { calls, findHandler, node = '' }: Route,
   create: () => Promise<Client>,
 ): Client {
   const client = once(create);
-  const lazyMethods = Object.entries(methods).map(([key, { name, responseStream }]): [string, Method] => {
+  const lazyMethods = Object.entries(methods).map(([key, definition]): [string, Method] => {
+    const { name, requestStream, responseStream, requestType, responseType } = definition;
     const path = `/${fullName}/${name}`;
-    const stream = (request: unknown, options: CallOptions = {}) =>
+    const endsByItself = !requestStream && (!responseStream || name === 'DownloadFile' || name === 'SearchFiles');
+    async function* stream(request: unknown, options: CallOptions = {}): AsyncGenerator {
+      const handler = endsByItself ? findHandler() : undefined;
+      if (handler === undefined) return yield* callDirectly(request, options);
+      options.signal?.throwIfAborted();
+      const bytes = requestType.encode(requestType.fromPartial(request as never) as never).finish();
+      const { responses, error } = await handler.call({ method: path, node: encodeURIComponent(node), request: bytes });
+      for (const response of responses) yield responseType.decode(response);
+      if (error !== undefined) throw error;
+      return undefined;
+    }
+    const callDirectly = (request: unknown, options: CallOptions = {}) =>
       calls.track(options, async function* start(trackedOptions) {
         const method = ((await client()) as Readonly<Record<string, Method>>)[key] as Method;
         return responseStream
@@ -67,7 +102,7 @@ function createLazyClient<Client extends object>(
         throw explainTimeout(error, path, options?.signal);
       }
     };
-    return [key, responseStream ? stream : unary];
+    return [key, responseStream ? (endsByItself ? stream : callDirectly) : unary];
   });
   return Object.fromEntries(lazyMethods) as Client;
 }
@@ -100,8 +135,12 @@ class ActiveCalls {
     this.controllers.add(call);
     signal?.addEventListener('abort', () => call.abort(signal.reason), { signal: call.signal });
     if (signal?.aborted) call.abort(signal.reason);
+    const onTrailer = (trailer: Metadata): void => {
+      reportState(trailer);
+      options.onTrailer?.(trailer);
+    };
     try {
-      return yield* start({ ...options, signal: call.signal });
+      return yield* start({ ...options, onTrailer, signal: call.signal });
     } catch (error) {
       throw this.isClosed ? closedError() : error;
     } finally {

@@ -18,7 +18,7 @@ type BuggyCounter struct {
 // StartBuggy starts a BuggyCounter. Pass it to [peerster.StartApplication].
 func StartBuggy(_ context.Context, app *peerster.Application) (*BuggyCounter, error) {
 	c := &BuggyCounter{node: app.Node()}
-	app.OnMessage(c.receive)
+	app.OnMessage(c.receive, peerster.WithTopic(topic))
 	scheduleIncrements(app, c.increment)
 	return c, nil
 }
@@ -32,7 +32,7 @@ func (c *BuggyCounter) increment(ctx context.Context) error {
 }
 
 func (c *BuggyCounter) receive(_ context.Context, message *pb.NodeMessage) error {
-	if message.Topic != topic {
+	if message.Kind == peerster.MessageGap {
 		return nil
 	}
 	total, err := strconv.Atoi(message.GetText())

@@ -39,7 +39,7 @@ func Start(ctx context.Context, app *peerster.Application) (*Counter, error) {
 			c.self = run{member.Name, member.GetEpoch()}
 		}
 	}
-	app.OnMessage(c.receive)
+	app.OnMessage(c.receive, peerster.WithTopic(topic))
 	scheduleIncrements(app, c.increment)
 	return c, nil
 }
@@ -58,7 +58,7 @@ func (c *Counter) increment(ctx context.Context) error {
 }
 
 func (c *Counter) receive(_ context.Context, message *pb.NodeMessage) error {
-	if message.Topic != topic {
+	if message.Kind == peerster.MessageGap {
 		return nil
 	}
 	count, err := strconv.Atoi(message.GetText())

@@ -60,7 +60,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     RunTimeline: 'write',
     Advance: 'write',
     RunUntil: 'write',
-    PollEventLoop: 'write',
+    RunEventLoop: 'write', // The calls of handlers require the scopes of their methods.
     SetSpeed: 'write',
     AwaitConverged: 'write', // Waiting requires `write` because it advances virtual time.
     WatchNetwork: 'read',

@@ -17,6 +17,13 @@ export interface Time {
    */
   until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
   /**
+   * Prevents waits from advancing virtual time until the returned function is called. An event loop holds the clock
+   * while a handler waits, because other handlers run in the meantime. Undefined in real time.
+   */
+  hold?(): () => void;
+  /** Overrides `hold` until the returned function is called. Undefined in real time. */
+  drive?(): () => void;
+  /**
    * Speed of the clock, in network milliseconds per real millisecond. At speed 0, time advances as fast as possible
    * while a call is waiting, and is paused otherwise. The speed of real time is always 1.
    */

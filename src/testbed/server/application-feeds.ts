@@ -13,7 +13,8 @@ import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../gen/peerster/v1/node.js';
-import type { ApplicationEvent } from '../../gen/peerster/v1alpha/network.js';
+import type { LoopEvent } from '../../gen/peerster/v1alpha/network.js';
+import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
 import type { NodeControl, ReadonlyNodeControl } from '../../node/control/node-control.js';
 import { readEntry, type VisibleEntry } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
@@ -21,9 +22,9 @@ import { VERSION } from '../../version.js';
 import type { Engine } from '../engines/engine.js';
 import { createExternalNodeControl } from './external-node-service.js';
 
-export type EventPayload = NonNullable<ApplicationEvent['payload']>;
+export type EventPayload = NonNullable<LoopEvent['payload']>;
 
-/** The events of one run of a node: a member snapshot if the node has membership, then changes and messages. */
+/** The events of one run of a node: a member snapshot, if any, then changes, messages and one `caughtUp`. */
 export interface ApplicationFeed {
   /**
    * A feed is `opening` while the node is expected to respond at once, and `unreachable` while it keeps trying in the
@@ -44,6 +45,7 @@ export class DirectFeed implements ApplicationFeed {
   private readonly closeController = new AbortController();
   private readonly context: ServiceContext<ReadonlyNodeControl>;
   private position: number;
+  private readonly marker: CaughtUpMarker;
   /** Unread member events with their times. A snapshot is created when it is read, and replaces an overflowing queue. */
   private readonly memberEvents: { readonly at: number; readonly read: () => EventPayload }[] = [];
   private stopListening: (() => void) | undefined;
@@ -53,11 +55,12 @@ export class DirectFeed implements ApplicationFeed {
     const source = external === undefined ? (control as NodeControl) : createExternalNodeControl(engine, external);
     this.context = new ServiceContext(source, VERSION, this.closeController.signal);
     this.position = this.context.log.oldest;
+    this.marker = new CaughtUpMarker(source);
     if (control !== undefined) this.followMembers(control);
   }
 
   isReady(): boolean {
-    return this.memberEvents.length > 0 || this.peekEntry() !== undefined;
+    return this.memberEvents.length > 0 || this.peekEntry() !== undefined || this.marker.isDue(this.position);
   }
 
   take(): EventPayload {
@@ -66,12 +69,17 @@ export class DirectFeed implements ApplicationFeed {
       this.memberEvents.shift();
       return memberEvent.read();
     }
+    if (this.marker.isDue(this.position)) {
+      this.marker.close();
+      return { $case: 'caughtUp', value: {} };
+    }
     this.position++;
     return { $case: 'message', value: this.context.toMessage(entry as VisibleEntry) };
   }
 
   close(): void {
     this.stopListening?.();
+    this.marker.close();
     this.closeController.abort();
   }
 
@@ -229,9 +237,10 @@ export class StreamFeed implements ApplicationFeed {
   }
 
   private async readMessages(client: NodeServiceClient): Promise<void> {
-    for await (const { event } of client.watchRumors({ fromBeginning: true }))
+    for await (const { event } of client.watchRumors({ fromBeginning: true, reportCaughtUp: true }))
       if (event?.$case === 'batch')
         await this.enqueue(event.value.messages.map((value) => ({ $case: 'message', value })));
+      else if (event?.$case === 'caughtUp') await this.enqueue([event]);
   }
 
   /** Queues the events of one response, and resolves when all of them have been taken or the feed is closed. */

@@ -32,7 +32,6 @@ import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
-import { EventLoops } from './event-loops.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
 import { TimelineRecorder } from './failure-report/timeline-recorder.js';
 import { LatestOrigins } from './latest-origins.js';
@@ -74,7 +73,10 @@ export class HostedNetwork {
   /** Time of the last call that named this network, from `performance.now()`. */
   lastCallAt = performance.now();
   readonly eventLog: NetworkEventLog;
-  readonly eventLoops: EventLoops = new EventLoops(this);
+  /** Number of open RunEventLoop streams. */
+  eventLoopCount = 0;
+  /** Number of times that a node was added or has changed its state. */
+  nodeChangeCount = 0;
   readonly faults: TimedFaults;
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
@@ -126,6 +128,7 @@ export class HostedNetwork {
     this.latestOrigins = new LatestOrigins(engine);
     engine.observe({
       onNodeChange: (at, node, change) => {
+        this.nodeChangeCount++;
         if (change === 'crashed') this.crashTimes.set(node, at);
         if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
       },
@@ -172,7 +175,6 @@ export class HostedNetwork {
   private async closeAll(): Promise<void> {
     this.closeController.abort(new PeersterError('CLOSED', `network "${this.name}" is shutting down`));
     this.eventLog.stop();
-    this.eventLoops.close();
     this.lines.stop();
     this.faults.close();
     this.nodeRoutes.close();

@@ -44,7 +44,8 @@ function createTransport(
   methods: ReadonlyMap<string, RpcMethod>,
   headers: Readonly<Record<string, string>> = {},
 ): Parameters<typeof createServiceClient>[1] {
-  return async function* call(path, requests, { signal }) {
+  return async function* call(path, requests, options) {
+    const { signal } = options;
     signal?.throwIfAborted();
     const controller = new AbortController(); // Cancels the handler when the consumer stops reading.
     const context = createCallContext({
@@ -57,6 +58,7 @@ function createTransport(
       throw signal?.aborted === true ? signal.reason : await toClientError(error, path, context);
     } finally {
       controller.abort();
+      options.onTrailer?.(context.trailer);
     }
   };
 }

@@ -3,12 +3,19 @@
 
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { getRequiredScope } from '../../api/access/method-scopes.js';
 import { apiError } from '../../api/api-error.js';
 import { decodePercentEncoding, scheduleBeforeDeadline } from '../../api/call-context.js';
 import { createHealthService } from '../../api/health-service.js';
 import { paginate } from '../../api/messages/pages.js';
 import { describeSettings } from '../../api/methods/describe-node.js';
-import { createRoutedMethods, LocalNodeRoute, NODE_METADATA_KEY, type NodeRoute } from '../../api/node-route.js';
+import {
+  createRoutedMethods,
+  LocalNodeRoute,
+  NETWORK_METADATA_KEY,
+  NODE_METADATA_KEY,
+  type NodeRoute,
+} from '../../api/node-route.js';
 import {
   bindService,
   createServiceClient,
@@ -20,7 +27,7 @@ import {
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } from '../../gen/peerster/v1/node.js';
-import { type Fault, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
+import { DeleteNetworkRequest, type Fault, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
 import { toFaultMessage } from '../engines/fault-messages.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
@@ -42,6 +49,7 @@ import {
   withinBudget,
 } from './admission.js';
 import { checkAllNodesMethod } from './all-nodes.js';
+import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
 import { getFailureReport } from './failure-report/report.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { withLastingPolls } from './long-polls.js';
@@ -64,10 +72,14 @@ import { programPolicyForCall } from './program-messages.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { watchNetwork } from './watch-network.js';
 
-/** Creates the NetworkService handlers. */
-function createNetworkService(networks: NetworkRegistry): Methods {
+/** Creates the NetworkService handlers. The handlers of event loops can call `methods`. */
+function createNetworkService(networks: NetworkRegistry, methods: ReadonlyMap<string, RpcMethod>): Methods {
   const find: FindNetwork = ({ network }) => networks.find(network);
-  return { ...commandMethods(networks, find), ...queryMethods(networks, find) };
+  return {
+    ...commandMethods(networks, find),
+    ...queryMethods(networks, find),
+    runEventLoop: (requests, call) => runEventLoop(networks, methods, requests, call),
+  };
 }
 
 type FindNetwork = (request: { readonly network: string }) => HostedNetwork;
@@ -116,8 +128,6 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
     runTimeline: (request, call) => change(request, (hosted) => runTimeline(hosted, request, call)),
     advance: (request, call) => withinBudget(find(request), (hosted) => advance(hosted, request, call)),
     runUntil: (request, call) => withinBudget(find(request), (hosted) => runUntil(hosted, request, call)),
-    pollEventLoop: (request, { signal }) =>
-      withinBudget(find(request), ({ eventLoops }) => eventLoops.poll(request, signal)),
     setSpeed: (request) => {
       find(request).engine.time.setSpeed(request.speed);
       return {};
@@ -257,8 +267,6 @@ function scheduleCommands({ network, commands }: HostedNetwork, steps: readonly 
 /** Names of the services that a network server provides. */
 export const NETWORK_SERVER_SERVICES = [NetworkServiceDefinition.fullName, NodeServiceDefinition.fullName];
 
-/** Metadata key that names the network of a call. It is optional if the server has only one network. */
-const NETWORK_METADATA_KEY = 'peerster-network';
 /** The node name that addresses all nodes of a network. */
 const ALL_NODES = '*';
 
@@ -275,12 +283,33 @@ export function createNetworkApi(networks: NetworkRegistry, shutdownSignal: Abor
       ? server
       : budgetedRoute(findNetwork(networks, call), findRoute(networks, path, call), isForAllNodes(call)),
   );
-  return [
-    ...bindService(NetworkServiceDefinition, createNetworkService(networks)).map((method) =>
+  const methodsByPath = new Map<string, RpcMethod>();
+  const methods = [
+    ...bindService(NetworkServiceDefinition, createNetworkService(networks, methodsByPath)).map((method) =>
       withDecodingCheck(method, networks),
     ),
     ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRouteAnnouncement(method, networks) : method)),
   ];
+  for (const method of methods) methodsByPath.set(method.path, method);
+  return methods.map((method) =>
+    withLoopSupport(method, (request, call) => findAffectedNetwork(networks, method.path, request, call)),
+  );
+}
+
+/** Returns the network whose clock or nodes a call can change. The method itself reports an invalid request. */
+function findAffectedNetwork(
+  networks: NetworkRegistry,
+  path: string,
+  request: Uint8Array,
+  call: CallContext,
+): HostedNetwork | undefined {
+  try {
+    if (path.startsWith(`/${NodeServiceDefinition.fullName}/`)) return findNetwork(networks, call);
+    // Every command has the name of its network in the same field as DeleteNetwork.
+    return getRequiredScope(path) === 'write' ? networks.find(DeleteNetworkRequest.decode(request).network) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/${NodeServiceDefinition.methods.sendMessage.name}`;

@@ -15,9 +15,9 @@ let server: Network;
 beforeAll(async () => void (server = await startNetwork({ nodes: 1, topology: 'line' })));
 afterAll(() => server.close());
 
-async function open(options: NetworkOptions = { topology: 'line', nodes: 2 }) {
+async function open(options: NetworkOptions = { topology: 'line', nodes: 2 }, clockSkew = 0) {
   const network = await Network.open(server.address, '', { seed: 7, ...options });
-  const loop = new EventLoop(network);
+  const loop = new EventLoop(network, { clockSkew });
   onTestFinished(async () => {
     await loop.close();
     await network.delete();
@@ -64,15 +64,41 @@ async function runScenario(options: NetworkOptions): Promise<string[]> {
   return trace;
 }
 
+/** Runs applications with storage and skewed clocks, and kills a node while its handler waits for replicas. */
+async function runWithWaits(seed: number): Promise<string[]> {
+  const { network, loop } = await open({ nodes: 3, join: ['n1'], storage: true, seed }, 500);
+  await network.awaitConverged();
+  await network.addFaults(faults.loss(0.05), faults.delay(5));
+  await network.partition('n3');
+  const trace: string[] = [];
+  const clocks = await loop.start((app) => {
+    createGreeter(trace)(app);
+    app.callLater(20, () => void app.node.send('not awaited'));
+    app.callLater(50, async () => {
+      trace.push(`${app.name} waits`);
+      await app.node.send('replicated', { minReplicas: 2 });
+      trace.push(`${app.name} continues`);
+    });
+    return app;
+  });
+  expect(new Set([...clocks.values()].map((app) => app.time())).size).toBe(3);
+  loop.callLater(300, () => network.kill('n3'));
+  loop.callLater(400, () => network.restart('n3'));
+  loop.callLater(600, () => network.heal());
+  await loop.runFor(8_000);
+  expect(trace.filter((line) => line.startsWith('n3'))).toEqual(['n3 waits', 'n3 waits', 'n3 continues']);
+  return trace;
+}
+
 describe('EventLoop', () => {
   test('produces the same trace in 20 concurrent runs of one seed, and another trace for another seed', async () => {
-    const traces = await Promise.all(Array.from({ length: 20 }, () => runScenario({})));
+    const traces = await Promise.all(Array.from({ length: 20 }, () => runWithWaits(7)));
     for (const trace of traces) expect(trace).toEqual(traces[0]);
-    expect(await runScenario({ seed: 8 })).not.toEqual(traces[0]);
+    expect(await runWithWaits(8)).not.toEqual(traces[0]);
   });
 
-  test('runs the same application on real sockets', async () => {
-    await runScenario({ engine: 'local' });
+  test.each(['emulated', 'local'] as const)('runs an application through faults on the %s engine', async (engine) => {
+    await runScenario({ engine });
   });
 
   test('runs the same application on a standalone node, and starts it again after a restart', async () => {
@@ -99,40 +125,42 @@ describe('EventLoop', () => {
     await loop.runUntil(() => texts.includes('hello'), { timeout: 30_000 });
   });
 
-  test('runs no further handler or timer of a node that a handler has killed', async () => {
+  test('serves concurrent calls in turn, including the calls that no handler awaits', async () => {
+    const { loop } = await open({ topology: 'line', nodes: 2, storage: true });
+    const texts: string[] = [];
+    await loop.start(async (app) => {
+      app.onMessage(({ text }) => texts.push(text));
+      await Promise.all([app.node.send('a'), app.node.send('b')]);
+      void app.node.send('c').then(() => app.node.send('d'));
+      void new Promise<void>((resolve) => app.callLater(0, resolve)).then(() => app.node.send('e'));
+      app.callLater(0, () => app.node.send('f'));
+    }, 'n1');
+    await loop.runFor(1_000);
+    expect(texts.join('')).toBe('abcdef');
+  });
+
+  test('runs other timers while a handler searches and downloads', async () => {
+    const { network, loop } = await open();
+    const { metahash } = await network.node('n2').share('notes.txt', new Uint8Array(100));
+    await network.addFaults(faults.delay(50));
+    await network.node('n2').send('route');
+    await network.awaitConverged();
+    const trace: string[] = [];
+    loop.callLater(0, async () => {
+      loop.callLater(10, () => trace.push('timer'));
+      for await (const _ of network.node('n1').search(['notes'])) trace.push('match');
+      loop.callLater(10, () => trace.push('timer'));
+      trace.push((await network.node('n1').download(metahash, 'copy.txt').file()).name);
+    });
+    await loop.runUntil(() => trace.includes('copy.txt'));
+    expect(trace).toEqual(['timer', 'match', 'timer', 'copy.txt']);
+  });
+
+  test('ends an unlimited run when its signal aborts or the loop closes', async () => {
     const { loop } = await open();
-    const calls: string[] = [];
-    const instances = await loop.start((app) => {
-      app.callLater(10, async () => {
-        await app.node.kill();
-        calls.push('killed');
-        await app.node.send('fails, which counts as the crash');
-      });
-      app.callLater(10, () => calls.push('late'));
-    }, 'n2..n2');
-    await loop.runFor(100);
-    expect([calls, instances.size]).toEqual([['killed'], 0]);
-  });
-
-  test('holds the timers of a paused node, and skips the calls that it has missed', async () => {
-    const { network, loop } = await open();
-    const times: number[] = [];
-    await loop.start((app) => app.callEvery(100, () => times.push(app.time())), '*1');
-    loop.callLater(150, () => network.pause('n1'));
-    loop.callLater(450, () => network.resume('n1'));
-    await loop.runFor(600);
-    expect(times).toEqual([100, 450, 500, 600]);
-  });
-
-  test('warns if a pause of its node interrupts a handler', async () => {
-    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    const { network, loop } = await open();
-    const pauseAndSend = (app: Application) => network.pause('n1').then(() => app.node.send('late'));
-    const instances = await loop.start((app) => app.callLater(10, () => pauseAndSend(app)), 'n1');
-    await loop.runFor(100);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/on n1 failed at 10 ms.*the node was paused/));
-    expect(instances.size).toBe(1);
+    await expect(loop.runFor(undefined, { signal: AbortSignal.timeout(20) })).rejects.toThrow(/timeout/);
+    void sleep(20).then(() => loop.close());
+    await expect(loop.runFor()).rejects.toMatchObject({ reason: 'CLIENT_CLOSED' });
   });
 
   test('runs no timer of an application that failed to start', async () => {
@@ -152,23 +180,13 @@ describe('EventLoop', () => {
     expect([...(await loop.start(() => {}, 'n2', 'n1')).keys()]).toEqual(['n1', 'n2']);
   });
 
-  test('counts a delay from the current time after the test has advanced the network', async () => {
-    const { network, loop } = await open();
-    await loop.runFor(10);
-    await network.advance(1_000);
-    let time = 0;
-    loop.callLater(5, async () => (time = await loop.time()));
-    await loop.runUntil(() => time > 0);
-    expect(time).toBe(1_015);
-  });
-
   test('reports a failed handler with its node, the time, the seed and the cause', async () => {
     const { loop } = await open();
     const cause = new Error('broken');
     await loop.start((app) => app.callLater(25, () => Promise.reject(cause)), 'n2');
     await expect(loop.runFor(100)).rejects.toMatchObject({
       reason: 'HANDLER_FAILED',
-      message: 'the application on n2 failed at 25 ms (seed 7): Error: broken',
+      message: 'the timer of n2 failed at 0.025 s (seed 7): Error: broken',
       cause,
     });
   });
@@ -179,14 +197,14 @@ describe('EventLoop', () => {
     await network.node('n1').send('hello');
     await expect(loop.runUntil(() => false, { timeout: 500 })).rejects.toMatchObject({
       reason: 'TIMED_OUT',
-      message: expect.stringMatching(/within 500 ms of virtual time \(seed 7\); n2 is missing/),
+      message: expect.stringMatching(/after 0\.5 s of virtual time \(seed 7\): n2 is missing/),
     });
   });
 
   test('rejects misuse with an error that says what to do', async () => {
     const { network, loop } = await open();
     expect(() => new EventLoop(network.node('n1'))).toThrow(/pass the network/);
-    expect(() => loop.callEvery(0, () => {})).toThrow(/more than 0 ms/);
+    expect(() => loop.callEvery(0, () => {})).toThrow(/must be positive/);
     await expect(loop.start(() => {}, [])).rejects.toThrow(/no nodes are selected/);
     await expect(loop.start(() => {}, 'n9')).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });
     await expect(loop.start((app) => app.onMemberChange(() => {}), 'n1')).rejects.toThrow(/without membership/);

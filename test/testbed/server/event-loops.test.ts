@@ -1,223 +1,232 @@
-// Tests PollEventLoop.
+// Tests RunEventLoop. test/clients/event-loop-scenarios.test.ts covers the scheduling rules.
 
+import { Readable } from 'node:stream';
+import { type CallOptions, Metadata, Status } from 'nice-grpc-common';
 import { describe, expect, test } from 'vitest';
 import { fromDuration, fromTimestamp, toDuration } from '../../../clients/typescript/src/durations.js';
+import { EventLoop, Network } from '../../../clients/typescript/src/index.js';
 import { type NetworkOptions, toCreateRequest } from '../../../clients/typescript/src/network-options.js';
-import { enumToString } from '../../../src/api/messages/enums.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
-import { type ApplicationEvent, ApplicationLifecycle, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import * as api from '../../../src/gen/peerster/v1alpha/network.js';
+import { connectInProcess } from '../../../src/testbed/server/in-process-connection.js';
 import { callError } from '../../api/test-server.js';
-import { STDIO_NODE, startTestServer } from './test-server.js';
+import { STDIO_NODE, startTestServer, type TestServer } from './test-server.js';
 
-const PAST = -1_000;
+type Request = api.DeepPartial<api.RunEventLoopRequest>;
+
 /** A deadline that a test reaches only if an expected event is missing, in milliseconds. */
 const FAR_MS = 40_000;
-
-function summarize(event: ApplicationEvent | undefined): string | undefined {
-  const payload = event?.payload;
-  if (payload?.$case === 'lifecycle') return `${event?.node} ${enumToString(ApplicationLifecycle, payload.value)}`;
-  return payload && `${event?.node} ${payload.$case === 'message' ? payload.value.text : payload.$case}`;
-}
-
-async function startLoop(options: NetworkOptions = {}, nodes = ['n1', 'n2']) {
-  const server = await startTestServer();
-  const { networks } = server;
-  await networks.createNetwork(toCreateRequest({ topology: 'line', nodes: 2, seed: 1, ...options }));
-  const state = { loopId: '', eventCount: 0n, nodes };
-  const poll = async (deadline: number, signal?: AbortSignal) => {
-    const response = await networks.pollEventLoop({ ...state, deadline: toDuration(deadline) }, signal && { signal });
-    state.loopId = response.loopId;
-    if (response.event !== undefined) state.eventCount++;
-    return response;
-  };
-  const next = async (deadline = FAR_MS) => summarize((await poll(deadline)).event);
-  const drain = async (deadline = PAST) => {
-    const events: string[] = [];
-    for (let event = await next(deadline); event !== undefined; event = await next(deadline)) events.push(event);
-    return events;
-  };
-  return { ...server, state, poll, next, drain };
-}
-
+const LINE = { topology: 'line', nodes: 2, seed: 1 };
 const N2 = { nodes: { names: ['n2'] } };
+const OPEN: Request = { action: { $case: 'open', value: {} } };
 
-describe.each(['emulated', 'local'] as const)('PollEventLoop on the %s engine', (engine) => {
-  test('reports a kill and a restart between two polls, and discards the unread messages', async () => {
-    const { networks, node, next, drain } = await startLoop({ engine }, ['n2']);
-    expect(await drain()).toEqual(['n2 started']);
+const start = (...names: string[]): Request => ({ action: { $case: 'start', value: { nodes: { names } } } });
+const wait = (ms: number): Request => ({
+  action: { $case: 'next', value: { wait: true, hasCondition: true, deadline: toDuration(ms) } },
+});
+const call = (method: string, request: Uint8Array = new Uint8Array()): Request => ({
+  action: { $case: 'call', value: { taskId: 1, node: 'n2', method: `/peerster.${method}`, request } },
+});
+const ADVANCE = call(
+  'v1alpha.NetworkService/Advance',
+  api.AdvanceRequest.encode(api.AdvanceRequest.fromPartial({ duration: toDuration(FAR_MS) })).finish(),
+);
+
+/** Opens a stream. Returns a function that sends a request and returns its response. */
+function openStream({ networks }: TestServer, options: CallOptions = {}) {
+  const requests = new Readable({ objectMode: true, read: () => {} });
+  const responses = networks.runEventLoop(requests, options)[Symbol.asyncIterator]();
+  return async (request: Request): Promise<api.RunEventLoopResponse> => {
+    requests.push(request);
+    return (await responses.next()).value;
+  };
+}
+
+/** Starts a loop whose task 1 is an application on n2. */
+async function startLoop(options: NetworkOptions = {}, callOptions: CallOptions = {}) {
+  const server = await startTestServer({ programs: { allowsPrograms: true } });
+  await server.networks.createNetwork(toCreateRequest({ ...LINE, ...options }));
+  const send = openStream(server, callOptions);
+  /** Consumes the next event other than `caughtUp`. Returns its text or its kind, or undefined at the deadline. */
+  const next = async (deadline = FAR_MS): Promise<string | undefined> => {
+    const { batch, outcome } = await send(wait(deadline));
+    if (outcome !== undefined) return outcome.$case === 'error' ? outcome.value.message : undefined;
+    const payload = batch?.events[0]?.payload;
+    if (payload !== undefined) await send({ consumedEventCount: 1 });
+    if (payload === undefined || payload.$case === 'caughtUp') return next(deadline);
+    return payload.$case === 'message' ? payload.value.text : payload.$case;
+  };
+  const now = async () => fromDuration((await server.networks.getNetwork({})).network?.time);
+  await send(OPEN);
+  await send(start('n2'));
+  expect(await next()).toBe('started');
+  return { ...server, send, next, now };
+}
+
+describe.each(['emulated', 'local'] as const)('RunEventLoop on the %s engine', (engine) => {
+  test('reports a kill and a restart between two requests, and discards the unread messages', async () => {
+    const { networks, node, next } = await startLoop({ engine });
     await node('n2').batchSendMessages({ texts: ['a', 'b'] });
-    expect(await next()).toBe('n2 a');
+    expect(await next()).toBe('a');
     await networks.crashNodes(N2);
-    await networks.restartNodes({ ...N2, memory: NodeMemory.NODE_MEMORY_KEPT });
-    expect(await drain()).toEqual(['n2 stopped', 'n2 started']);
-    expect([await next(), await next()]).toEqual(['n2 a', 'n2 b']);
+    await networks.restartNodes({ ...N2, memory: api.NodeMemory.NODE_MEMORY_KEPT });
+    for (const event of ['stopped', 'started', 'a', 'b']) expect(await next()).toBe(event);
   });
 
-  test('holds the messages of a paused node, and reports a pause that has already ended', async () => {
-    const { networks, node, next, drain, poll } = await startLoop({ engine }, ['n2']);
-    await drain();
+  test('holds the messages and the calls of a paused node', async () => {
+    const { networks, node, send, next, now } = await startLoop({ engine });
     await node('n2').sendMessage({ text: 'a' });
     await networks.pauseNodes(N2);
-    expect(await next(PAST)).toBe('n2 paused');
-    expect(await drain(fromDuration((await poll(PAST)).time) + 100)).toEqual([]);
+    expect((await send(call('v1.NodeService/GetNode'))).outcome).toBeUndefined();
+    expect(await next((await now()) + 100)).toBeUndefined();
     await networks.resumeNodes(N2);
-    expect([await next(), await next()]).toEqual(['n2 resumed', 'n2 a']);
-    await networks.pauseNodes(N2);
-    await networks.resumeNodes(N2);
-    expect(await drain()).toEqual(['n2 paused', 'n2 resumed']);
+    expect([await next(), await next()]).toEqual(['resumed', 'a']);
   });
 
-  test('starts a node that was down at first, and stops nodes that shut down or are removed', async () => {
-    const { networks, node, next, drain, poll } = await startLoop({ engine });
-    await networks.crashNodes(N2);
-    expect(await drain()).toEqual(['n1 started']);
+  test('stops the application of a node that shuts down or is removed, even while its handler waits', async () => {
+    const { networks, node, send, next } = await startLoop({ engine });
+    await send(ADVANCE);
+    await node('n2').shutdown({});
+    expect(await next()).toBe('stopped');
     await networks.restartNodes(N2);
-    expect(await drain()).toEqual(['n2 started']);
-    await node('n1').shutdown({});
-    expect(await next()).toBe('n1 stopped');
+    expect(await next()).toBe('started');
     await networks.removeNodes(N2);
-    expect(await drain(fromDuration((await networks.getNetwork({})).network?.time) + 300)).toEqual(['n2 stopped']);
-    expect((await poll(PAST)).event).toBeUndefined();
+    expect(await next()).toBe('stopped');
   });
 
-  test('returns a member snapshot after each start, and then the changes', async () => {
-    const { networks, node, poll, next } = await startLoop({ engine, topology: '', join: ['n1'] }, ['n1']);
-    await networks.awaitConverged({});
-    expect((await poll(PAST)).event?.hasMembership).toBe(true);
-    await node('n2').updateTags({ tags: { role: 'worker' } });
-    expect(await next()).toBe('n1 memberSnapshot');
-    expect((await poll(FAR_MS)).event?.payload?.value).toMatchObject({
-      member: { name: 'n2', tags: { role: 'worker' } },
+  test('delivers a member snapshot after the start, and then the changes', async () => {
+    const { node, next } = await startLoop({ engine, topology: '', join: ['n1'] });
+    expect(await next()).toBe('memberSnapshot');
+    await node('n1').updateTags({ tags: { role: 'worker' } });
+    expect(await next()).toBe('memberChange');
+  });
+
+  test('ends a waiting stream when the network is deleted', async () => {
+    const { networks, next, now, internalErrors } = await startLoop({ engine });
+    if (engine === 'emulated') await networks.setSpeed({ speed: 1 });
+    const waiting = callError(next());
+    await now();
+    await networks.deleteNetwork({});
+    expect([await waiting, internalErrors]).toMatchObject([{ reason: 'CLOSED' }, []]);
+  });
+});
+
+describe('RunEventLoop in virtual time', () => {
+  test('passes idle time in one round trip, and stops the clock when a message arrives', async () => {
+    const { node, send, next } = await startLoop();
+    await next(FAR_MS);
+    expect(await send(wait(100_000.25))).toMatchObject({
+      state: { time: toDuration(100_000.25) },
+      outcome: { $case: 'deadlineReached' },
     });
-  });
-
-  test('returns an event again if its response was lost, unless the node has stopped', async () => {
-    const { networks, node, state, next, drain } = await startLoop({ engine }, ['n2']);
-    await drain();
-    await node('n2').sendMessage({ text: 'a' });
-    for (let attempt = 0; attempt < 2; attempt++) {
-      expect(await next()).toBe('n2 a');
-      state.eventCount--;
-    }
-    await networks.crashNodes(N2);
-    expect(await next()).toBe('n2 stopped');
-    state.eventCount--;
-    expect(await drain()).toEqual(['n2 stopped']);
-  });
-
-  test('keeps a message whose response was lost if the response of a later pause is also lost', async () => {
-    const { networks, node, state, next, drain } = await startLoop({ engine }, ['n2']);
-    await drain();
-    await node('n2').batchSendMessages({ texts: ['a', 'b'] });
-    expect(await next()).toBe('n2 a');
-    state.eventCount--;
-    await networks.pauseNodes(N2);
-    expect(await next()).toBe('n2 paused');
-    state.eventCount--;
-    await networks.resumeNodes(N2);
-    expect([await next(), await next(), await next()]).toEqual(['n2 paused', 'n2 resumed', 'n2 a']);
-  });
-
-  test('ends a waiting call without nodes when the network is deleted', async () => {
-    const { networks, poll } = await startLoop({ engine }, []);
-    if (engine === 'emulated') await networks.setSpeed({ speed: 1 });
-    const waiting = callError(poll(FAR_MS));
-    await networks.getNetwork({});
-    await networks.deleteNetwork({});
-    expect(await waiting).toMatchObject({ reason: 'CLOSED' });
-  });
-
-  test('ends a waiting call when another call polls, the call is canceled or the network is deleted', async () => {
-    const { networks, poll, drain } = await startLoop({ engine });
-    if (engine === 'emulated') await networks.setSpeed({ speed: 1 });
-    await drain();
-    const controller = new AbortController();
-    const [replaced, canceled] = [callError(poll(FAR_MS)), poll(FAR_MS, controller.signal)];
-    expect(await replaced).toMatchObject({ reason: 'INVALID_STATE' });
-    controller.abort();
-    await expect(canceled).rejects.toThrow(/abort/);
-    const waiting = callError(poll(FAR_MS));
-    await networks.getNetwork({});
-    await networks.deleteNetwork({});
-    expect(await waiting).toMatchObject({ reason: 'CLOSED' });
-  });
-});
-
-describe('PollEventLoop in real time', () => {
-  test('returns one message per node for each deadline that has passed, and none for a negative deadline', async () => {
-    const { networks, node, drain } = await startLoop({ engine: 'local' });
-    await node('n1').batchSendMessages({ texts: ['a', 'b', 'c'] });
-    await networks.awaitConverged({});
-    expect(await drain()).toEqual(['n1 started', 'n2 started']);
-    expect(await drain(1)).toEqual(['n1 a', 'n2 a']);
-    expect(await drain()).toEqual([]);
-    expect(await drain(2)).toEqual(['n1 b', 'n2 b']);
-  });
-});
-
-describe('PollEventLoop in virtual time', () => {
-  test('stops the clock when a message arrives, and otherwise at the deadline', async () => {
-    const { node, poll, drain } = await startLoop({}, ['n2']);
-    await drain(1_000);
     await node('n1').sendMessage({ text: 'a' });
-    const { time, event } = await poll(FAR_MS);
-    const acceptedAt = event?.payload?.$case === 'message' ? fromTimestamp(event.payload.value.acceptTime) : 0;
-    expect(fromDuration(time)).toBeCloseTo(acceptedAt - VIRTUAL_EPOCH_MS, 2);
-    expect(await poll(5_000.25)).toMatchObject({ time: toDuration(5_000.25), event: undefined });
+    const { state, batch } = await send(wait(200_000));
+    const payload = batch?.events[0]?.payload;
+    const acceptedAt = payload?.$case === 'message' ? fromTimestamp(payload.value.acceptTime) : 0;
+    expect(fromDuration(state?.time)).toBeCloseTo(acceptedAt - VIRTUAL_EPOCH_MS, 2);
   });
 
-  test('with storage, returns a message at the time at which ListMessages first returns it', async () => {
-    const [polled, listed] = [await startLoop({ storage: true }, ['n2']), await startLoop({ storage: true })];
-    for (const { drain, node } of [polled, listed]) {
-      await drain(1_000);
+  test('with storage, delivers a message at the time at which ListMessages first returns it', async () => {
+    const [looped, listed] = [await startLoop({ storage: true }), await startLoop({ storage: true })];
+    for (const { next, node } of [looped, listed]) {
+      await next(1_000);
       await node('n1').sendMessage({ text: 'a' });
     }
     await listed.node('n2').listMessages({ waitTimeout: toDuration(FAR_MS) });
-    const { time, event } = await polled.poll(FAR_MS);
-    expect([summarize(event), time]).toEqual(['n2 a', (await listed.networks.getNetwork({})).network?.time]);
+    expect([await looped.next(), await looped.now()]).toEqual(['a', await listed.now()]);
   });
 
-  test('lets nodes take turns, and returns no message if the deadline has passed', async () => {
-    const { networks, node, drain } = await startLoop({}, ['n2', 'n1']);
-    await node('n1').batchSendMessages({ texts: ['a', 'b'] });
-    await networks.advance({ duration: toDuration(1_000) });
-    expect(await drain(500)).toEqual(['n1 started', 'n2 started']);
-    expect(await drain(2_000)).toEqual(['n1 a', 'n2 a', 'n1 b', 'n2 b']);
+  test('orders events regardless of how much of each batch the client consumes', async () => {
+    const record = async (limit: number): Promise<string[]> => {
+      const { node, send } = await startLoop();
+      await node('n1').batchSendMessages({ texts: Array.from({ length: 70 }, (_, at) => `m${at}`) });
+      await send({
+        ...start('n1'),
+        newTimers: [0, 1].map((taskId) => ({ id: taskId + 1, taskId, interval: toDuration(500) })),
+      });
+      const trace: string[] = [];
+      for (let consumedEventCount = 0; ; ) {
+        const { batch, state, outcome } = await send({ ...wait(2_000), consumedEventCount });
+        if (outcome !== undefined) return trace;
+        const events = batch?.events.slice(0, limit) ?? [];
+        for (const { taskId, payload } of events)
+          trace.push(`${fromDuration(state?.time)} ${taskId} ${payload?.$case}`);
+        consumedEventCount = events.length;
+      }
+    };
+    const trace = await record(1_000);
+    expect(trace.length).toBeGreaterThan(140);
+    expect([await record(1), await record(7)]).toEqual([trace, trace]);
   });
 
-  test('returns the messages of a stdio node', async () => {
-    const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
-    await networks.createNetwork(toCreateRequest({ topology: 'line', nodes: 2, external: STDIO_NODE }));
+  test('delivers the messages of a stdio node', async () => {
+    const { node, next } = await startLoop({ external: STDIO_NODE });
     await node('n1').sendMessage({ text: 'a' });
-    const request = { nodes: ['n2'], deadline: toDuration(FAR_MS) };
-    const { loopId } = await networks.pollEventLoop(request);
-    expect(summarize((await networks.pollEventLoop({ ...request, loopId, eventCount: 1n })).event)).toBe('n2 a');
+    expect(await next()).toBe('a');
   });
 
   test('fails if a node has discarded an unread message', async () => {
-    const { networks, node, drain, poll } = await startLoop({ settings: { maxLogEntries: 16 } }, ['n1']);
-    await drain();
+    const { networks, node, next } = await startLoop({ settings: { maxLogEntries: 16 } });
     for (let count = 0; count < 40; count++) {
-      await node('n1').sendMessage({ text: 'a' });
+      await node('n2').sendMessage({ text: 'a' });
       await networks.advance({ duration: toDuration(100) });
     }
-    expect(await callError(poll(FAR_MS))).toMatchObject({ reason: 'RESUME_TOKEN_EXPIRED' });
-    await expect(poll(FAR_MS)).rejects.toThrow(/increase the maxLogEntries or maxLogBytes setting/);
+    expect(await next()).toMatch(/n2 has discarded a message.*increase the maxLogEntries/);
   });
 
-  test('rejects invalid requests, and deletes closed and least recently polled loops', async () => {
-    const { networks, state, drain } = await startLoop();
-    await drain();
-    const reasonOf = async (overrides: object) =>
-      (await callError(networks.pollEventLoop({ ...state, deadline: toDuration(0), ...overrides }))).reason;
-    expect(await reasonOf({ deadline: undefined })).toBe('INVALID_REQUEST');
-    expect(await reasonOf({ eventCount: 9n })).toBe('INVALID_REQUEST');
-    expect(await reasonOf({ nodes: ['n9'] })).toBe('UNKNOWN_NODE');
-    let loopId = '';
-    for (let count = 0; count < 64; count++)
-      ({ loopId } = await networks.pollEventLoop({ nodes: ['n1'], deadline: toDuration(PAST) }));
-    expect(await reasonOf({})).toBe('INVALID_STATE');
-    await networks.pollEventLoop({ loopId, deadline: toDuration(PAST) });
-    expect(await reasonOf({ loopId })).toBe('INVALID_STATE');
+  test('cancels the wait of a handler and releases the clock when the stream is canceled', async () => {
+    const controller = new AbortController();
+    const { node, send, now, internalErrors } = await startLoop({}, { signal: controller.signal });
+    await send(ADVANCE);
+    controller.abort();
+    await expect(send({})).rejects.toThrow(/abort/);
+    await node('n1').sendMessage({ text: 'a' });
+    await node('n2').listMessages({ waitTimeout: toDuration(FAR_MS) });
+    expect(await now()).toBeLessThan(1_000);
+    expect(internalErrors).toEqual([]);
+  });
+
+  test.each([
+    ['replies to its own messages', /the message handler of n1 keeps causing events/, false],
+    ['polls', /the message handler of n1 has repeated the same read/, true],
+  ])('ends the livelock of a handler that %s', { tags: 'slow' }, async (_, error, isPolling) => {
+    await using network = await Network.create(connectInProcess(), toCreateRequest(LINE));
+    await using loop = new EventLoop(network);
+    const node = network.node('n1');
+    const poll = async (): Promise<void> => {
+      for (;;) await node.versionVector();
+    };
+    await loop.start((app) => app.onMessage(() => (isPolling ? poll() : node.send('echo'))), node);
+    await node.send('ping');
+    await expect(loop.runFor(1)).rejects.toThrow(error);
+  });
+
+  test('requires the scope of each method that a handler calls', async () => {
+    const { send } = await startLoop({}, { metadata: Metadata({ 'peerster-scope': 'write' }) });
+    expect((await send(call('v1.NodeService/GetNode'))).outcome?.value).toMatchObject({ error: undefined });
+    expect((await send(call('v1.NodeService/Shutdown'))).outcome?.value).toMatchObject({
+      error: { code: Status.PERMISSION_DENIED },
+    });
+  });
+
+  test('reports invalid requests without ending the stream', async () => {
+    const { send } = await startLoop();
+    const errorOf = async (request: Request) => JSON.stringify((await send(request)).outcome);
+    expect(await errorOf(OPEN)).toMatch(/already open/);
+    expect(await errorOf({ consumedEventCount: 9 })).toMatch(/invalid consumed_event_count 9/);
+    expect(await errorOf(wait(-1_000))).toMatch(/"error".*deadline/);
+    expect(await errorOf(start('n9'))).toMatch(/n9/);
+    expect(await errorOf(start('n2'))).toMatch(/already has an application/);
+    for (const method of ['Unknown', 'WatchRumors', 'ShareFile'])
+      expect(await errorOf(call(`v1.NodeService/${method}`))).toMatch(/invalid method/);
+    await send(ADVANCE);
+    expect(await errorOf(ADVANCE)).toMatch(/task 1 is suspended/);
+  });
+
+  test('rejects a stream that does not begin with open, and more than 64 loops', async () => {
+    const server = await startLoop();
+    await expect(openStream(server)({})).rejects.toThrow(/must set "open"/);
+    for (let count = 1; count < 64; count++) await openStream(server)(OPEN);
+    await expect(openStream(server)(OPEN)).rejects.toThrow(/already has 64 event loops/);
   });
 });

@@ -13,6 +13,7 @@ from google.rpc import error_details_pb2, status_pb2
 
 if TYPE_CHECKING:
     from peerster._deadline import Deadline
+    from peerster.v1alpha.network_pb2 import CallError
 
 ErrorReason = Literal[
     # Reasons from a node or a network server.
@@ -153,6 +154,17 @@ def translate_errors(timeout_message: str = "") -> Iterator[None]:
 def client_closed(message: str = _CLOSED_MESSAGE) -> PeersterError:
     """Returns the error for a call on a client that was closed before or during the call."""
     return PeersterError(grpc.StatusCode.CANCELLED, message, _CLIENT_CLOSED)
+
+
+def invalid_state(message: str) -> PeersterError:
+    return PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
+
+
+def to_rpc_error(error: CallError) -> grpc.RpcError:
+    """Returns the exception that gRPC would have raised for a call that was sent over the stream of an event loop."""
+    code = next(code for code in grpc.StatusCode if code.value[0] == error.code)
+    trailers = grpc.aio.Metadata((_STATUS_DETAILS_KEY, error.details))
+    return grpc.aio.AioRpcError(code, grpc.aio.Metadata(), trailers, error.message, None)
 
 
 def timed_out(deadline: Deadline, explanation: str = "") -> PeersterError:

@@ -10,6 +10,7 @@ import type { CallContext, CallOptions } from "nice-grpc-common";
 import { Duration } from "../../google/protobuf/duration.js";
 import { Timestamp } from "../../google/protobuf/timestamp.js";
 import {
+  CaughtUp,
   EventKind,
   eventKindFromJSON,
   eventKindToJSON,
@@ -530,66 +531,6 @@ export function obstacleKindToJSON(object: ObstacleKind): string {
     case ObstacleKind.OBSTACLE_KIND_IN_FLIGHT:
       return "OBSTACLE_KIND_IN_FLIGHT";
     case ObstacleKind.UNRECOGNIZED:
-    default:
-      return "UNRECOGNIZED";
-  }
-}
-
-/** A change in the state of an application, which follows the state of its node. */
-export enum ApplicationLifecycle {
-  /** APPLICATION_LIFECYCLE_UNSPECIFIED - Default value. Indicates that the field is not set. */
-  APPLICATION_LIFECYCLE_UNSPECIFIED = 0,
-  /** APPLICATION_LIFECYCLE_STARTED - The node is up, and a new instance of the application must start. */
-  APPLICATION_LIFECYCLE_STARTED = 1,
-  /**
-   * APPLICATION_LIFECYCLE_STOPPED - The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
-   * has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
-   */
-  APPLICATION_LIFECYCLE_STOPPED = 2,
-  /** APPLICATION_LIFECYCLE_PAUSED - The node is paused. The application receives no messages or member changes, and must not run its timers. */
-  APPLICATION_LIFECYCLE_PAUSED = 3,
-  /** APPLICATION_LIFECYCLE_RESUMED - The node is no longer paused. */
-  APPLICATION_LIFECYCLE_RESUMED = 4,
-  UNRECOGNIZED = -1,
-}
-
-export function applicationLifecycleFromJSON(object: any): ApplicationLifecycle {
-  switch (object) {
-    case 0:
-    case "APPLICATION_LIFECYCLE_UNSPECIFIED":
-      return ApplicationLifecycle.APPLICATION_LIFECYCLE_UNSPECIFIED;
-    case 1:
-    case "APPLICATION_LIFECYCLE_STARTED":
-      return ApplicationLifecycle.APPLICATION_LIFECYCLE_STARTED;
-    case 2:
-    case "APPLICATION_LIFECYCLE_STOPPED":
-      return ApplicationLifecycle.APPLICATION_LIFECYCLE_STOPPED;
-    case 3:
-    case "APPLICATION_LIFECYCLE_PAUSED":
-      return ApplicationLifecycle.APPLICATION_LIFECYCLE_PAUSED;
-    case 4:
-    case "APPLICATION_LIFECYCLE_RESUMED":
-      return ApplicationLifecycle.APPLICATION_LIFECYCLE_RESUMED;
-    case -1:
-    case "UNRECOGNIZED":
-    default:
-      return ApplicationLifecycle.UNRECOGNIZED;
-  }
-}
-
-export function applicationLifecycleToJSON(object: ApplicationLifecycle): string {
-  switch (object) {
-    case ApplicationLifecycle.APPLICATION_LIFECYCLE_UNSPECIFIED:
-      return "APPLICATION_LIFECYCLE_UNSPECIFIED";
-    case ApplicationLifecycle.APPLICATION_LIFECYCLE_STARTED:
-      return "APPLICATION_LIFECYCLE_STARTED";
-    case ApplicationLifecycle.APPLICATION_LIFECYCLE_STOPPED:
-      return "APPLICATION_LIFECYCLE_STOPPED";
-    case ApplicationLifecycle.APPLICATION_LIFECYCLE_PAUSED:
-      return "APPLICATION_LIFECYCLE_PAUSED";
-    case ApplicationLifecycle.APPLICATION_LIFECYCLE_RESUMED:
-      return "APPLICATION_LIFECYCLE_RESUMED";
-    case ApplicationLifecycle.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -1824,61 +1765,234 @@ export interface RunUntilResponse {
   time: Duration | undefined;
 }
 
-/** Request message for NetworkService.PollEventLoop. */
-export interface PollEventLoopRequest {
+/** Request message for NetworkService.RunEventLoop. */
+export interface RunEventLoopRequest {
+  /**
+   * Optional. The number of events that the client has taken from the front of its batch since its previous request.
+   * The server offers all other events again, so a client can discard its batch at any time.
+   */
+  consumedEventCount: number;
+  /** Optional. The timers that were created since the previous request. */
+  newTimers: LoopTimer[];
+  /**
+   * Optional. The timers that were canceled since the previous request. The client must ignore any further event for
+   * these timers.
+   */
+  canceledTimerIds: number[];
+  /** Optional. The operation to perform. If unset, the response reports only the state of the network. */
+  action:
+    | //
+    /** Creates the loop. Required in the first request, and invalid in all others. */
+    { $case: "open"; value: OpenLoop }
+    | //
+    /** Selects nodes to run an application on. */
+    { $case: "start"; value: StartApplications }
+    | //
+    /** Requests a new batch of events. */
+    { $case: "next"; value: NextEvents }
+    | //
+    /** Makes an API call on behalf of the running handler. */
+    { $case: "call"; value: HandlerCall }
+    | //
+    /**
+     * Makes the pending `next` request respond without waiting any longer. If none is pending, the next one is affected.
+     * This is the only action that takes effect before the previous response is sent. All other fields must be unset.
+     */
+    { $case: "interrupt"; value: boolean }
+    | undefined;
+}
+
+/** The options of an event loop. */
+export interface OpenLoop {
   /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
   /**
-   * Optional. The `loop_id` of the previous response. If empty, the server creates a loop, which stores the position of
-   * each application in its node's messages and member changes. A network keeps the 64 most recently polled loops.
+   * Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
+   * is drawn from the seed, and stays the same when the node restarts.
    */
-  loopId: string;
+  clockSkew: Duration | undefined;
+}
+
+/** The nodes that run one application. Each node produces a `started` event whenever it comes up. */
+export interface StartApplications {
+  /** Required. The client's ID for the function that creates the application. */
+  factoryId: number;
   /**
-   * Optional. The names of all nodes that run an application. A node that was not in the previous request produces a
-   * `started` event as soon as it is up. If the list is empty, the server deletes the loop, and the call only waits for
-   * the deadline.
+   * Required. The nodes, which must not run an application of this loop yet. `all` and glob patterns also select nodes
+   * that are added later.
    */
-  nodes: string[];
+  nodes: NodeSelection | undefined;
+}
+
+/** A request for a batch of events. */
+export interface NextEvents {
   /**
-   * Required. The network time at which the call returns without an event. Events that are ready at exactly this time
-   * are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
-   * return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
-   * deadline is always in the past.
-   *
-   * In real time, a deadline can pass while the request is in transit. Each node can therefore still return one message
-   * or member change for each deadline that is in the past but not negative.
+   * Optional. If true, the network runs until an event is ready. If false, the batch contains only starts, stops and the
+   * rest of the current round. A run begins with such a request, so that it checks its condition before time passes.
    */
+  wait: boolean;
+  /** Optional. The network time at which the run ends. Events at exactly this time still belong to the run. */
   deadline:
     | Duration
     | undefined;
   /**
-   * Optional. The number of events that the client has received from this loop. If the previous response was lost, for
-   * example because the call was canceled, the server returns its event again.
+   * Optional. True if the run has a condition. The server then waits at most 100 ms if the condition can change without
+   * an event: in real time, if `condition_read_clock` is set, or if the network has received another API call since the
+   * previous response.
    */
-  eventCount: bigint;
+  hasCondition: boolean;
+  /** Optional. True if the latest evaluation of the condition has read the clock. */
+  conditionReadClock: boolean;
 }
 
-/** Response message for NetworkService.PollEventLoop. */
-export interface PollEventLoopResponse {
-  /** The value to pass as `loop_id` in the next request. Empty if the request listed no nodes. */
-  loopId: string;
-  /** The network time when the call returned. */
+/** A timer of an event loop. */
+export interface LoopTimer {
+  /** Required. The client's ID for the timer. Timers that are due at the same time fire in ascending order of their IDs. */
+  id: number;
+  /** Optional. The application that owns the timer. If 0, the timer is a task of its own. */
+  taskId: number;
+  /** Required. The network time of the first event. */
+  dueTime:
+    | Duration
+    | undefined;
+  /** Optional. The interval of a periodic timer. Missed events are combined into one event. */
+  interval:
+    | Duration
+    | undefined;
+  /** Optional. A description of the timer's callback for error messages, such as "the timer tick of n1". */
+  handler: string;
+}
+
+/** An API call that a handler makes to the loop's network or to one of its nodes. */
+export interface HandlerCall {
+  /** Required. The task of the event that is being handled. */
+  taskId: number;
+  /** Required. The path of a unary method, DownloadFile or SearchFiles, such as "/peerster.v1.NodeService/SendMessage". */
+  method: string;
+  /** The value of the `peerster-node` metadata. Required for NodeService methods. */
+  node: string;
+  /** Optional. The encoded request message. */
+  request: Uint8Array;
+  /** Optional. The network time that may pass until the call fails with DEADLINE_EXCEEDED. */
+  timeout:
+    | Duration
+    | undefined;
+  /** Optional. A description of the handler for error messages, such as "the message handler receive of n1". */
+  handler: string;
+}
+
+/** Response message for NetworkService.RunEventLoop. */
+export interface RunEventLoopResponse {
+  /** The state of the network when the response was sent. */
+  state:
+    | NetworkState
+    | undefined;
+  /**
+   * If set, these events replace the client's batch. Always set for a `next` request that succeeds. Set for a `call`
+   * request if the task is suspended or the state of a node has changed.
+   */
+  batch:
+    | LoopEventBatch
+    | undefined;
+  /**
+   * The outcome of the action. If it is unset for a `call` request, the task is suspended, and its next event is
+   * `resumed` or `stopped`.
+   */
+  outcome:
+    | //
+    /** The loop was created. */
+    { $case: "opened"; value: LoopOpened }
+    | //
+    /** The call has completed, and the handler continues. */
+    { $case: "result"; value: CallResult }
+    | //
+    /** The run has reached its deadline, and the batch is empty. */
+    { $case: "deadlineReached"; value: boolean }
+    | //
+    /**
+     * The handlers keep producing events while virtual time stands still. The value is an error message that names the
+     * most active handler.
+     */
+    { $case: "livelock"; value: string }
+    | //
+    /**
+     * The action has failed. The reason is UNKNOWN_NODE or INVALID_STATE for `start`, and RESUME_TOKEN_EXPIRED for
+     * `next` if a node has discarded a message that its application has not received.
+     */
+    { $case: "error"; value: CallError }
+    | undefined;
+}
+
+/**
+ * The state that a client needs to keep the clock and the batch of an event loop current.
+ *
+ * While a network has an event loop, every call that can change this state also returns it in the trailer
+ * `peerster-network-state-bin`.
+ */
+export interface NetworkState {
+  /** An identifier that is unique across all networks and servers. */
+  networkId: string;
+  /** The network time. */
   time:
     | Duration
     | undefined;
-  /** The next event. Unset if the deadline was reached first. */
-  event: ApplicationEvent | undefined;
+  /**
+   * A counter that increases whenever a node is added or changes its state. If a trailer reports a higher count than the
+   * latest batch did, the client must request a new batch.
+   */
+  nodeChangeCount: number;
 }
 
-/** An event for the application that runs on a node. */
-export interface ApplicationEvent {
-  /** The name of the node. */
-  node: string;
+/** The properties of an event loop's network. */
+export interface LoopOpened {
+  /** The seed of the network. */
+  seed: bigint;
+  /** The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock. */
+  virtualStartTime: Timestamp | undefined;
+}
+
+/** The result of a HandlerCall. */
+export interface CallResult {
+  /** The encoded response messages. A unary call that succeeds has exactly one. */
+  responses: Uint8Array[];
+  /** The error with which the call ended, if any. */
+  error: CallError | undefined;
+}
+
+/** The status of a failed operation, as gRPC would report it. */
+export interface CallError {
+  /** The gRPC status code. */
+  code: number;
+  /** The error message. */
+  message: string;
+  /** The value of the trailer `grpc-status-details-bin`, which is an encoded google.rpc.Status. Can be empty. */
+  details: Uint8Array;
+}
+
+/** The next events of an event loop. */
+export interface LoopEventBatch {
+  /** The events, in the order in which the client must handle them. Starts and stops come first. */
+  events: LoopEvent[];
+}
+
+/** An event for a task. A task is one instance of an application, or a timer that belongs to no application. */
+export interface LoopEvent {
+  /** The server's ID for the task. The client must ignore the events of applications that it does not run. */
+  taskId: number;
   /** The details of the event. */
   payload:
     | //
-    /** The application must start, stop, pause or resume. */
-    { $case: "lifecycle"; value: ApplicationLifecycle }
+    /** A node is up, and a new instance of its application must start. */
+    { $case: "started"; value: ApplicationStarted }
+    | //
+    /** The node was killed, shut down or removed. The task's timers, events and pending call are discarded. */
+    { $case: "stopped"; value: boolean }
+    | //
+    /** The call that suspended the task has completed, and the handler continues. */
+    { $case: "resumed"; value: CallResult }
+    | //
+    /** The timer with this ID is due. */
+    { $case: "timerId"; value: number }
     | //
     /**
      * The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
@@ -1891,9 +2005,30 @@ export interface ApplicationEvent {
     | //
     /** A change to one member since the previous snapshot or change. */
     { $case: "memberChange"; value: MemberChange }
+    | //
+    /**
+     * The application has received the node's log, including what the node was missing from its reachable neighbors.
+     * Sent once after each start.
+     */
+    { $case: "caughtUp"; value: CaughtUp }
     | undefined;
-  /** True if the node runs with membership. Set only with APPLICATION_LIFECYCLE_STARTED. */
+}
+
+/** The properties of a new instance of an application. */
+export interface ApplicationStarted {
+  /** The name of the node. */
+  node: string;
+  /** The `factory_id` of the StartApplications action that selected the node. */
+  factoryId: number;
+  /** True if the node runs with membership. */
   hasMembership: boolean;
+  /**
+   * The seed for the instance's random number generator. It consists of the network's seed, the node's name and the
+   * number of starts.
+   */
+  randomSeed: string;
+  /** The amount by which the instance's clock is ahead of the true time, in microseconds. Negative if it is behind. */
+  clockOffsetMicros: bigint;
 }
 
 /** Request message for NetworkService.SetSpeed. */
@@ -10784,34 +10919,46 @@ export const RunUntilResponse: MessageFns<RunUntilResponse> = {
   },
 };
 
-function createBasePollEventLoopRequest(): PollEventLoopRequest {
-  return { network: "", loopId: "", nodes: [], deadline: undefined, eventCount: 0n };
+function createBaseRunEventLoopRequest(): RunEventLoopRequest {
+  return { consumedEventCount: 0, newTimers: [], canceledTimerIds: [], action: undefined };
 }
 
-export const PollEventLoopRequest: MessageFns<PollEventLoopRequest> = {
-  encode(message: PollEventLoopRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.network !== "") {
-      writer.uint32(10).string(message.network);
+export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
+  encode(message: RunEventLoopRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.consumedEventCount !== 0) {
+      writer.uint32(8).uint32(message.consumedEventCount);
     }
-    if (message.loopId !== "") {
-      writer.uint32(18).string(message.loopId);
+    for (const v of message.newTimers) {
+      LoopTimer.encode(v!, writer.uint32(18).fork()).join();
     }
-    for (const v of message.nodes) {
-      writer.uint32(26).string(v!);
-    }
-    if (message.deadline !== undefined) {
-      Duration.encode(message.deadline, writer.uint32(34).fork()).join();
-    }
-    if (message.eventCount !== 0n) {
-      if (BigInt.asUintN(64, message.eventCount) !== message.eventCount) {
-        throw new globalThis.Error("value provided for field message.eventCount of type uint64 too large");
+    if (message.canceledTimerIds.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.canceledTimerIds) {
+        writer.uint32(v);
       }
-      writer.uint32(40).uint64(message.eventCount);
+      writer.join();
+    }
+    switch (message.action?.$case) {
+      case "open":
+        OpenLoop.encode(message.action.value, writer.uint32(34).fork()).join();
+        break;
+      case "start":
+        StartApplications.encode(message.action.value, writer.uint32(42).fork()).join();
+        break;
+      case "next":
+        NextEvents.encode(message.action.value, writer.uint32(50).fork()).join();
+        break;
+      case "call":
+        HandlerCall.encode(message.action.value, writer.uint32(58).fork()).join();
+        break;
+      case "interrupt":
+        writer.uint32(64).bool(message.action.value);
+        break;
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): PollEventLoopRequest {
+  decode(input: BinaryReader | Uint8Array, length?: number): RunEventLoopRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -10820,7 +10967,221 @@ export const PollEventLoopRequest: MessageFns<PollEventLoopRequest> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePollEventLoopRequest();
+      const message = createBaseRunEventLoopRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.consumedEventCount = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.newTimers.push(LoopTimer.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.canceledTimerIds.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.canceledTimerIds.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.action = { $case: "open", value: OpenLoop.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.action = { $case: "start", value: StartApplications.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.action = { $case: "next", value: NextEvents.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.action = { $case: "call", value: HandlerCall.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.action = { $case: "interrupt", value: reader.bool() };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RunEventLoopRequest {
+    return {
+      consumedEventCount: isSet(object.consumedEventCount)
+        ? globalThis.Number(object.consumedEventCount)
+        : isSet(object.consumed_event_count)
+        ? globalThis.Number(object.consumed_event_count)
+        : 0,
+      newTimers: globalThis.Array.isArray(object?.newTimers)
+        ? object.newTimers.map((e: any) => LoopTimer.fromJSON(e))
+        : globalThis.Array.isArray(object?.new_timers)
+        ? object.new_timers.map((e: any) => LoopTimer.fromJSON(e))
+        : [],
+      canceledTimerIds: globalThis.Array.isArray(object?.canceledTimerIds)
+        ? object.canceledTimerIds.map((e: any) => globalThis.Number(e))
+        : globalThis.Array.isArray(object?.canceled_timer_ids)
+        ? object.canceled_timer_ids.map((e: any) => globalThis.Number(e))
+        : [],
+      action: isSet(object.open)
+        ? { $case: "open", value: OpenLoop.fromJSON(object.open) }
+        : isSet(object.start)
+        ? { $case: "start", value: StartApplications.fromJSON(object.start) }
+        : isSet(object.next)
+        ? { $case: "next", value: NextEvents.fromJSON(object.next) }
+        : isSet(object.call)
+        ? { $case: "call", value: HandlerCall.fromJSON(object.call) }
+        : isSet(object.interrupt)
+        ? { $case: "interrupt", value: globalThis.Boolean(object.interrupt) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: RunEventLoopRequest): unknown {
+    const obj: any = {};
+    if (message.consumedEventCount !== 0) {
+      obj.consumedEventCount = Math.round(message.consumedEventCount);
+    }
+    if (message.newTimers?.length) {
+      obj.newTimers = message.newTimers.map((e) => LoopTimer.toJSON(e));
+    }
+    if (message.canceledTimerIds?.length) {
+      obj.canceledTimerIds = message.canceledTimerIds.map((e) => Math.round(e));
+    }
+    if (message.action?.$case === "open") {
+      obj.open = OpenLoop.toJSON(message.action.value);
+    } else if (message.action?.$case === "start") {
+      obj.start = StartApplications.toJSON(message.action.value);
+    } else if (message.action?.$case === "next") {
+      obj.next = NextEvents.toJSON(message.action.value);
+    } else if (message.action?.$case === "call") {
+      obj.call = HandlerCall.toJSON(message.action.value);
+    } else if (message.action?.$case === "interrupt") {
+      obj.interrupt = message.action.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RunEventLoopRequest>): RunEventLoopRequest {
+    return RunEventLoopRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RunEventLoopRequest>): RunEventLoopRequest {
+    const message = createBaseRunEventLoopRequest();
+    message.consumedEventCount = object.consumedEventCount ?? 0;
+    message.newTimers = object.newTimers?.map((e) => LoopTimer.fromPartial(e)) || [];
+    message.canceledTimerIds = object.canceledTimerIds?.map((e) => e) || [];
+    switch (object.action?.$case) {
+      case "open": {
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "open", value: OpenLoop.fromPartial(object.action.value) };
+        }
+        break;
+      }
+      case "start": {
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "start", value: StartApplications.fromPartial(object.action.value) };
+        }
+        break;
+      }
+      case "next": {
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "next", value: NextEvents.fromPartial(object.action.value) };
+        }
+        break;
+      }
+      case "call": {
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "call", value: HandlerCall.fromPartial(object.action.value) };
+        }
+        break;
+      }
+      case "interrupt": {
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "interrupt", value: object.action.value };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseOpenLoop(): OpenLoop {
+  return { network: "", clockSkew: undefined };
+}
+
+export const OpenLoop: MessageFns<OpenLoop> = {
+  encode(message: OpenLoop, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.network !== "") {
+      writer.uint32(10).string(message.network);
+    }
+    if (message.clockSkew !== undefined) {
+      Duration.encode(message.clockSkew, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OpenLoop {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOpenLoop();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -10837,31 +11198,7 @@ export const PollEventLoopRequest: MessageFns<PollEventLoopRequest> = {
               break;
             }
 
-            message.loopId = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.nodes.push(reader.string());
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.deadline = Duration.decode(reader, reader.uint32());
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.eventCount = reader.uint64() as bigint;
+            message.clockSkew = Duration.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -10876,81 +11213,57 @@ export const PollEventLoopRequest: MessageFns<PollEventLoopRequest> = {
     }
   },
 
-  fromJSON(object: any): PollEventLoopRequest {
+  fromJSON(object: any): OpenLoop {
     return {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
-      loopId: isSet(object.loopId)
-        ? globalThis.String(object.loopId)
-        : isSet(object.loop_id)
-        ? globalThis.String(object.loop_id)
-        : "",
-      nodes: globalThis.Array.isArray(object?.nodes) ? object.nodes.map((e: any) => globalThis.String(e)) : [],
-      deadline: isSet(object.deadline) ? Duration.fromJSON(object.deadline) : undefined,
-      eventCount: isSet(object.eventCount)
-        ? BigInt(object.eventCount)
-        : isSet(object.event_count)
-        ? BigInt(object.event_count)
-        : 0n,
+      clockSkew: isSet(object.clockSkew)
+        ? Duration.fromJSON(object.clockSkew)
+        : isSet(object.clock_skew)
+        ? Duration.fromJSON(object.clock_skew)
+        : undefined,
     };
   },
 
-  toJSON(message: PollEventLoopRequest): unknown {
+  toJSON(message: OpenLoop): unknown {
     const obj: any = {};
     if (message.network !== "") {
       obj.network = message.network;
     }
-    if (message.loopId !== "") {
-      obj.loopId = message.loopId;
-    }
-    if (message.nodes?.length) {
-      obj.nodes = message.nodes;
-    }
-    if (message.deadline !== undefined) {
-      obj.deadline = Duration.toJSON(message.deadline);
-    }
-    if (message.eventCount !== 0n) {
-      obj.eventCount = message.eventCount.toString();
+    if (message.clockSkew !== undefined) {
+      obj.clockSkew = Duration.toJSON(message.clockSkew);
     }
     return obj;
   },
 
-  create(base?: DeepPartial<PollEventLoopRequest>): PollEventLoopRequest {
-    return PollEventLoopRequest.fromPartial(base ?? {});
+  create(base?: DeepPartial<OpenLoop>): OpenLoop {
+    return OpenLoop.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<PollEventLoopRequest>): PollEventLoopRequest {
-    const message = createBasePollEventLoopRequest();
+  fromPartial(object: DeepPartial<OpenLoop>): OpenLoop {
+    const message = createBaseOpenLoop();
     message.network = object.network ?? "";
-    message.loopId = object.loopId ?? "";
-    message.nodes = object.nodes?.map((e) => e) || [];
-    message.deadline = (object.deadline !== undefined && object.deadline !== null)
-      ? Duration.fromPartial(object.deadline)
+    message.clockSkew = (object.clockSkew !== undefined && object.clockSkew !== null)
+      ? Duration.fromPartial(object.clockSkew)
       : undefined;
-    message.eventCount = (object.eventCount !== undefined && object.eventCount !== null)
-      ? BigInt(object.eventCount)
-      : 0n;
     return message;
   },
 };
 
-function createBasePollEventLoopResponse(): PollEventLoopResponse {
-  return { loopId: "", time: undefined, event: undefined };
+function createBaseStartApplications(): StartApplications {
+  return { factoryId: 0, nodes: undefined };
 }
 
-export const PollEventLoopResponse: MessageFns<PollEventLoopResponse> = {
-  encode(message: PollEventLoopResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.loopId !== "") {
-      writer.uint32(10).string(message.loopId);
+export const StartApplications: MessageFns<StartApplications> = {
+  encode(message: StartApplications, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.factoryId !== 0) {
+      writer.uint32(8).uint32(message.factoryId);
     }
-    if (message.time !== undefined) {
-      Duration.encode(message.time, writer.uint32(18).fork()).join();
-    }
-    if (message.event !== undefined) {
-      ApplicationEvent.encode(message.event, writer.uint32(26).fork()).join();
+    if (message.nodes !== undefined) {
+      NodeSelection.encode(message.nodes, writer.uint32(18).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): PollEventLoopResponse {
+  decode(input: BinaryReader | Uint8Array, length?: number): StartApplications {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -10959,7 +11272,542 @@ export const PollEventLoopResponse: MessageFns<PollEventLoopResponse> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePollEventLoopResponse();
+      const message = createBaseStartApplications();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.factoryId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nodes = NodeSelection.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): StartApplications {
+    return {
+      factoryId: isSet(object.factoryId)
+        ? globalThis.Number(object.factoryId)
+        : isSet(object.factory_id)
+        ? globalThis.Number(object.factory_id)
+        : 0,
+      nodes: isSet(object.nodes) ? NodeSelection.fromJSON(object.nodes) : undefined,
+    };
+  },
+
+  toJSON(message: StartApplications): unknown {
+    const obj: any = {};
+    if (message.factoryId !== 0) {
+      obj.factoryId = Math.round(message.factoryId);
+    }
+    if (message.nodes !== undefined) {
+      obj.nodes = NodeSelection.toJSON(message.nodes);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<StartApplications>): StartApplications {
+    return StartApplications.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StartApplications>): StartApplications {
+    const message = createBaseStartApplications();
+    message.factoryId = object.factoryId ?? 0;
+    message.nodes = (object.nodes !== undefined && object.nodes !== null)
+      ? NodeSelection.fromPartial(object.nodes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNextEvents(): NextEvents {
+  return { wait: false, deadline: undefined, hasCondition: false, conditionReadClock: false };
+}
+
+export const NextEvents: MessageFns<NextEvents> = {
+  encode(message: NextEvents, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.wait !== false) {
+      writer.uint32(8).bool(message.wait);
+    }
+    if (message.deadline !== undefined) {
+      Duration.encode(message.deadline, writer.uint32(18).fork()).join();
+    }
+    if (message.hasCondition !== false) {
+      writer.uint32(24).bool(message.hasCondition);
+    }
+    if (message.conditionReadClock !== false) {
+      writer.uint32(32).bool(message.conditionReadClock);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NextEvents {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNextEvents();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.wait = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deadline = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasCondition = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.conditionReadClock = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NextEvents {
+    return {
+      wait: isSet(object.wait) ? globalThis.Boolean(object.wait) : false,
+      deadline: isSet(object.deadline) ? Duration.fromJSON(object.deadline) : undefined,
+      hasCondition: isSet(object.hasCondition)
+        ? globalThis.Boolean(object.hasCondition)
+        : isSet(object.has_condition)
+        ? globalThis.Boolean(object.has_condition)
+        : false,
+      conditionReadClock: isSet(object.conditionReadClock)
+        ? globalThis.Boolean(object.conditionReadClock)
+        : isSet(object.condition_read_clock)
+        ? globalThis.Boolean(object.condition_read_clock)
+        : false,
+    };
+  },
+
+  toJSON(message: NextEvents): unknown {
+    const obj: any = {};
+    if (message.wait !== false) {
+      obj.wait = message.wait;
+    }
+    if (message.deadline !== undefined) {
+      obj.deadline = Duration.toJSON(message.deadline);
+    }
+    if (message.hasCondition !== false) {
+      obj.hasCondition = message.hasCondition;
+    }
+    if (message.conditionReadClock !== false) {
+      obj.conditionReadClock = message.conditionReadClock;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<NextEvents>): NextEvents {
+    return NextEvents.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NextEvents>): NextEvents {
+    const message = createBaseNextEvents();
+    message.wait = object.wait ?? false;
+    message.deadline = (object.deadline !== undefined && object.deadline !== null)
+      ? Duration.fromPartial(object.deadline)
+      : undefined;
+    message.hasCondition = object.hasCondition ?? false;
+    message.conditionReadClock = object.conditionReadClock ?? false;
+    return message;
+  },
+};
+
+function createBaseLoopTimer(): LoopTimer {
+  return { id: 0, taskId: 0, dueTime: undefined, interval: undefined, handler: "" };
+}
+
+export const LoopTimer: MessageFns<LoopTimer> = {
+  encode(message: LoopTimer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.taskId !== 0) {
+      writer.uint32(16).uint32(message.taskId);
+    }
+    if (message.dueTime !== undefined) {
+      Duration.encode(message.dueTime, writer.uint32(26).fork()).join();
+    }
+    if (message.interval !== undefined) {
+      Duration.encode(message.interval, writer.uint32(34).fork()).join();
+    }
+    if (message.handler !== "") {
+      writer.uint32(42).string(message.handler);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoopTimer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoopTimer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.taskId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.dueTime = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.interval = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.handler = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): LoopTimer {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : 0,
+      taskId: isSet(object.taskId)
+        ? globalThis.Number(object.taskId)
+        : isSet(object.task_id)
+        ? globalThis.Number(object.task_id)
+        : 0,
+      dueTime: isSet(object.dueTime)
+        ? Duration.fromJSON(object.dueTime)
+        : isSet(object.due_time)
+        ? Duration.fromJSON(object.due_time)
+        : undefined,
+      interval: isSet(object.interval) ? Duration.fromJSON(object.interval) : undefined,
+      handler: isSet(object.handler) ? globalThis.String(object.handler) : "",
+    };
+  },
+
+  toJSON(message: LoopTimer): unknown {
+    const obj: any = {};
+    if (message.id !== 0) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.taskId !== 0) {
+      obj.taskId = Math.round(message.taskId);
+    }
+    if (message.dueTime !== undefined) {
+      obj.dueTime = Duration.toJSON(message.dueTime);
+    }
+    if (message.interval !== undefined) {
+      obj.interval = Duration.toJSON(message.interval);
+    }
+    if (message.handler !== "") {
+      obj.handler = message.handler;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<LoopTimer>): LoopTimer {
+    return LoopTimer.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LoopTimer>): LoopTimer {
+    const message = createBaseLoopTimer();
+    message.id = object.id ?? 0;
+    message.taskId = object.taskId ?? 0;
+    message.dueTime = (object.dueTime !== undefined && object.dueTime !== null)
+      ? Duration.fromPartial(object.dueTime)
+      : undefined;
+    message.interval = (object.interval !== undefined && object.interval !== null)
+      ? Duration.fromPartial(object.interval)
+      : undefined;
+    message.handler = object.handler ?? "";
+    return message;
+  },
+};
+
+function createBaseHandlerCall(): HandlerCall {
+  return { taskId: 0, method: "", node: "", request: new Uint8Array(0), timeout: undefined, handler: "" };
+}
+
+export const HandlerCall: MessageFns<HandlerCall> = {
+  encode(message: HandlerCall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.taskId !== 0) {
+      writer.uint32(8).uint32(message.taskId);
+    }
+    if (message.method !== "") {
+      writer.uint32(18).string(message.method);
+    }
+    if (message.node !== "") {
+      writer.uint32(26).string(message.node);
+    }
+    if (message.request.length !== 0) {
+      writer.uint32(34).bytes(message.request);
+    }
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(42).fork()).join();
+    }
+    if (message.handler !== "") {
+      writer.uint32(50).string(message.handler);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HandlerCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHandlerCall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.taskId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.method = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.request = reader.bytes();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.handler = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): HandlerCall {
+    return {
+      taskId: isSet(object.taskId)
+        ? globalThis.Number(object.taskId)
+        : isSet(object.task_id)
+        ? globalThis.Number(object.task_id)
+        : 0,
+      method: isSet(object.method) ? globalThis.String(object.method) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      request: isSet(object.request) ? bytesFromBase64(object.request) : new Uint8Array(0),
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+      handler: isSet(object.handler) ? globalThis.String(object.handler) : "",
+    };
+  },
+
+  toJSON(message: HandlerCall): unknown {
+    const obj: any = {};
+    if (message.taskId !== 0) {
+      obj.taskId = Math.round(message.taskId);
+    }
+    if (message.method !== "") {
+      obj.method = message.method;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.request.length !== 0) {
+      obj.request = base64FromBytes(message.request);
+    }
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
+    if (message.handler !== "") {
+      obj.handler = message.handler;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<HandlerCall>): HandlerCall {
+    return HandlerCall.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HandlerCall>): HandlerCall {
+    const message = createBaseHandlerCall();
+    message.taskId = object.taskId ?? 0;
+    message.method = object.method ?? "";
+    message.node = object.node ?? "";
+    message.request = object.request ?? new Uint8Array(0);
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
+    message.handler = object.handler ?? "";
+    return message;
+  },
+};
+
+function createBaseRunEventLoopResponse(): RunEventLoopResponse {
+  return { state: undefined, batch: undefined, outcome: undefined };
+}
+
+export const RunEventLoopResponse: MessageFns<RunEventLoopResponse> = {
+  encode(message: RunEventLoopResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== undefined) {
+      NetworkState.encode(message.state, writer.uint32(10).fork()).join();
+    }
+    if (message.batch !== undefined) {
+      LoopEventBatch.encode(message.batch, writer.uint32(18).fork()).join();
+    }
+    switch (message.outcome?.$case) {
+      case "opened":
+        LoopOpened.encode(message.outcome.value, writer.uint32(26).fork()).join();
+        break;
+      case "result":
+        CallResult.encode(message.outcome.value, writer.uint32(34).fork()).join();
+        break;
+      case "deadlineReached":
+        writer.uint32(40).bool(message.outcome.value);
+        break;
+      case "livelock":
+        writer.uint32(50).string(message.outcome.value);
+        break;
+      case "error":
+        CallError.encode(message.outcome.value, writer.uint32(58).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunEventLoopResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunEventLoopResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -10968,7 +11816,195 @@ export const PollEventLoopResponse: MessageFns<PollEventLoopResponse> = {
               break;
             }
 
-            message.loopId = reader.string();
+            message.state = NetworkState.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.batch = LoopEventBatch.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.outcome = { $case: "opened", value: LoopOpened.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.outcome = { $case: "result", value: CallResult.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.outcome = { $case: "deadlineReached", value: reader.bool() };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.outcome = { $case: "livelock", value: reader.string() };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.outcome = { $case: "error", value: CallError.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RunEventLoopResponse {
+    return {
+      state: isSet(object.state) ? NetworkState.fromJSON(object.state) : undefined,
+      batch: isSet(object.batch) ? LoopEventBatch.fromJSON(object.batch) : undefined,
+      outcome: isSet(object.opened)
+        ? { $case: "opened", value: LoopOpened.fromJSON(object.opened) }
+        : isSet(object.result)
+        ? { $case: "result", value: CallResult.fromJSON(object.result) }
+        : isSet(object.deadlineReached)
+        ? { $case: "deadlineReached", value: globalThis.Boolean(object.deadlineReached) }
+        : isSet(object.deadline_reached)
+        ? { $case: "deadlineReached", value: globalThis.Boolean(object.deadline_reached) }
+        : isSet(object.livelock)
+        ? { $case: "livelock", value: globalThis.String(object.livelock) }
+        : isSet(object.error)
+        ? { $case: "error", value: CallError.fromJSON(object.error) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: RunEventLoopResponse): unknown {
+    const obj: any = {};
+    if (message.state !== undefined) {
+      obj.state = NetworkState.toJSON(message.state);
+    }
+    if (message.batch !== undefined) {
+      obj.batch = LoopEventBatch.toJSON(message.batch);
+    }
+    if (message.outcome?.$case === "opened") {
+      obj.opened = LoopOpened.toJSON(message.outcome.value);
+    } else if (message.outcome?.$case === "result") {
+      obj.result = CallResult.toJSON(message.outcome.value);
+    } else if (message.outcome?.$case === "deadlineReached") {
+      obj.deadlineReached = message.outcome.value;
+    } else if (message.outcome?.$case === "livelock") {
+      obj.livelock = message.outcome.value;
+    } else if (message.outcome?.$case === "error") {
+      obj.error = CallError.toJSON(message.outcome.value);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RunEventLoopResponse>): RunEventLoopResponse {
+    return RunEventLoopResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RunEventLoopResponse>): RunEventLoopResponse {
+    const message = createBaseRunEventLoopResponse();
+    message.state = (object.state !== undefined && object.state !== null)
+      ? NetworkState.fromPartial(object.state)
+      : undefined;
+    message.batch = (object.batch !== undefined && object.batch !== null)
+      ? LoopEventBatch.fromPartial(object.batch)
+      : undefined;
+    switch (object.outcome?.$case) {
+      case "opened": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "opened", value: LoopOpened.fromPartial(object.outcome.value) };
+        }
+        break;
+      }
+      case "result": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "result", value: CallResult.fromPartial(object.outcome.value) };
+        }
+        break;
+      }
+      case "deadlineReached": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "deadlineReached", value: object.outcome.value };
+        }
+        break;
+      }
+      case "livelock": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "livelock", value: object.outcome.value };
+        }
+        break;
+      }
+      case "error": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "error", value: CallError.fromPartial(object.outcome.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseNetworkState(): NetworkState {
+  return { networkId: "", time: undefined, nodeChangeCount: 0 };
+}
+
+export const NetworkState: MessageFns<NetworkState> = {
+  encode(message: NetworkState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.networkId !== "") {
+      writer.uint32(10).string(message.networkId);
+    }
+    if (message.time !== undefined) {
+      Duration.encode(message.time, writer.uint32(18).fork()).join();
+    }
+    if (message.nodeChangeCount !== 0) {
+      writer.uint32(24).uint32(message.nodeChangeCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NetworkState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNetworkState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.networkId = reader.string();
             continue;
           }
           case 2: {
@@ -10980,11 +12016,11 @@ export const PollEventLoopResponse: MessageFns<PollEventLoopResponse> = {
             continue;
           }
           case 3: {
-            if (tag !== 26) {
+            if (tag !== 24) {
               break;
             }
 
-            message.event = ApplicationEvent.decode(reader, reader.uint32());
+            message.nodeChangeCount = reader.uint32();
             continue;
           }
         }
@@ -10999,76 +12035,67 @@ export const PollEventLoopResponse: MessageFns<PollEventLoopResponse> = {
     }
   },
 
-  fromJSON(object: any): PollEventLoopResponse {
+  fromJSON(object: any): NetworkState {
     return {
-      loopId: isSet(object.loopId)
-        ? globalThis.String(object.loopId)
-        : isSet(object.loop_id)
-        ? globalThis.String(object.loop_id)
+      networkId: isSet(object.networkId)
+        ? globalThis.String(object.networkId)
+        : isSet(object.network_id)
+        ? globalThis.String(object.network_id)
         : "",
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
-      event: isSet(object.event) ? ApplicationEvent.fromJSON(object.event) : undefined,
+      nodeChangeCount: isSet(object.nodeChangeCount)
+        ? globalThis.Number(object.nodeChangeCount)
+        : isSet(object.node_change_count)
+        ? globalThis.Number(object.node_change_count)
+        : 0,
     };
   },
 
-  toJSON(message: PollEventLoopResponse): unknown {
+  toJSON(message: NetworkState): unknown {
     const obj: any = {};
-    if (message.loopId !== "") {
-      obj.loopId = message.loopId;
+    if (message.networkId !== "") {
+      obj.networkId = message.networkId;
     }
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
     }
-    if (message.event !== undefined) {
-      obj.event = ApplicationEvent.toJSON(message.event);
+    if (message.nodeChangeCount !== 0) {
+      obj.nodeChangeCount = Math.round(message.nodeChangeCount);
     }
     return obj;
   },
 
-  create(base?: DeepPartial<PollEventLoopResponse>): PollEventLoopResponse {
-    return PollEventLoopResponse.fromPartial(base ?? {});
+  create(base?: DeepPartial<NetworkState>): NetworkState {
+    return NetworkState.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<PollEventLoopResponse>): PollEventLoopResponse {
-    const message = createBasePollEventLoopResponse();
-    message.loopId = object.loopId ?? "";
+  fromPartial(object: DeepPartial<NetworkState>): NetworkState {
+    const message = createBaseNetworkState();
+    message.networkId = object.networkId ?? "";
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
-    message.event = (object.event !== undefined && object.event !== null)
-      ? ApplicationEvent.fromPartial(object.event)
-      : undefined;
+    message.nodeChangeCount = object.nodeChangeCount ?? 0;
     return message;
   },
 };
 
-function createBaseApplicationEvent(): ApplicationEvent {
-  return { node: "", payload: undefined, hasMembership: false };
+function createBaseLoopOpened(): LoopOpened {
+  return { seed: 0n, virtualStartTime: undefined };
 }
 
-export const ApplicationEvent: MessageFns<ApplicationEvent> = {
-  encode(message: ApplicationEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.node !== "") {
-      writer.uint32(10).string(message.node);
+export const LoopOpened: MessageFns<LoopOpened> = {
+  encode(message: LoopOpened, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.seed !== 0n) {
+      if (BigInt.asUintN(64, message.seed) !== message.seed) {
+        throw new globalThis.Error("value provided for field message.seed of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.seed);
     }
-    switch (message.payload?.$case) {
-      case "lifecycle":
-        writer.uint32(16).int32(message.payload.value);
-        break;
-      case "message":
-        NodeMessage.encode(message.payload.value, writer.uint32(26).fork()).join();
-        break;
-      case "memberSnapshot":
-        MemberSnapshot.encode(message.payload.value, writer.uint32(34).fork()).join();
-        break;
-      case "memberChange":
-        MemberChange.encode(message.payload.value, writer.uint32(42).fork()).join();
-        break;
-    }
-    if (message.hasMembership !== false) {
-      writer.uint32(48).bool(message.hasMembership);
+    if (message.virtualStartTime !== undefined) {
+      Timestamp.encode(message.virtualStartTime, writer.uint32(18).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): ApplicationEvent {
+  decode(input: BinaryReader | Uint8Array, length?: number): LoopOpened {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -11077,56 +12104,24 @@ export const ApplicationEvent: MessageFns<ApplicationEvent> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseApplicationEvent();
+      const message = createBaseLoopOpened();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 10) {
+            if (tag !== 8) {
               break;
             }
 
-            message.node = reader.string();
+            message.seed = reader.uint64() as bigint;
             continue;
           }
           case 2: {
-            if (tag !== 16) {
+            if (tag !== 18) {
               break;
             }
 
-            message.payload = { $case: "lifecycle", value: reader.int32() as any };
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.payload = { $case: "message", value: NodeMessage.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.payload = { $case: "memberSnapshot", value: MemberSnapshot.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.payload = { $case: "memberChange", value: MemberChange.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.hasMembership = reader.bool();
+            message.virtualStartTime = Timestamp.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -11141,11 +12136,452 @@ export const ApplicationEvent: MessageFns<ApplicationEvent> = {
     }
   },
 
-  fromJSON(object: any): ApplicationEvent {
+  fromJSON(object: any): LoopOpened {
     return {
-      node: isSet(object.node) ? globalThis.String(object.node) : "",
-      payload: isSet(object.lifecycle)
-        ? { $case: "lifecycle", value: applicationLifecycleFromJSON(object.lifecycle) }
+      seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
+      virtualStartTime: isSet(object.virtualStartTime)
+        ? fromJsonTimestamp(object.virtualStartTime)
+        : isSet(object.virtual_start_time)
+        ? fromJsonTimestamp(object.virtual_start_time)
+        : undefined,
+    };
+  },
+
+  toJSON(message: LoopOpened): unknown {
+    const obj: any = {};
+    if (message.seed !== 0n) {
+      obj.seed = message.seed.toString();
+    }
+    if (message.virtualStartTime !== undefined) {
+      obj.virtualStartTime = fromTimestamp(message.virtualStartTime).toISOString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<LoopOpened>): LoopOpened {
+    return LoopOpened.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LoopOpened>): LoopOpened {
+    const message = createBaseLoopOpened();
+    message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
+    message.virtualStartTime = (object.virtualStartTime !== undefined && object.virtualStartTime !== null)
+      ? Timestamp.fromPartial(object.virtualStartTime)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCallResult(): CallResult {
+  return { responses: [], error: undefined };
+}
+
+export const CallResult: MessageFns<CallResult> = {
+  encode(message: CallResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.responses) {
+      writer.uint32(10).bytes(v!);
+    }
+    if (message.error !== undefined) {
+      CallError.encode(message.error, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallResult {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallResult();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.responses.push(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.error = CallError.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CallResult {
+    return {
+      responses: globalThis.Array.isArray(object?.responses)
+        ? object.responses.map((e: any) => bytesFromBase64(e))
+        : [],
+      error: isSet(object.error) ? CallError.fromJSON(object.error) : undefined,
+    };
+  },
+
+  toJSON(message: CallResult): unknown {
+    const obj: any = {};
+    if (message.responses?.length) {
+      obj.responses = message.responses.map((e) => base64FromBytes(e));
+    }
+    if (message.error !== undefined) {
+      obj.error = CallError.toJSON(message.error);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CallResult>): CallResult {
+    return CallResult.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CallResult>): CallResult {
+    const message = createBaseCallResult();
+    message.responses = object.responses?.map((e) => e) || [];
+    message.error = (object.error !== undefined && object.error !== null)
+      ? CallError.fromPartial(object.error)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCallError(): CallError {
+  return { code: 0, message: "", details: new Uint8Array(0) };
+}
+
+export const CallError: MessageFns<CallError> = {
+  encode(message: CallError, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.code !== 0) {
+      writer.uint32(8).int32(message.code);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.details.length !== 0) {
+      writer.uint32(26).bytes(message.details);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallError {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallError();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.code = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.details = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CallError {
+    return {
+      code: isSet(object.code) ? globalThis.Number(object.code) : 0,
+      message: isSet(object.message) ? globalThis.String(object.message) : "",
+      details: isSet(object.details) ? bytesFromBase64(object.details) : new Uint8Array(0),
+    };
+  },
+
+  toJSON(message: CallError): unknown {
+    const obj: any = {};
+    if (message.code !== 0) {
+      obj.code = Math.round(message.code);
+    }
+    if (message.message !== "") {
+      obj.message = message.message;
+    }
+    if (message.details.length !== 0) {
+      obj.details = base64FromBytes(message.details);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CallError>): CallError {
+    return CallError.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CallError>): CallError {
+    const message = createBaseCallError();
+    message.code = object.code ?? 0;
+    message.message = object.message ?? "";
+    message.details = object.details ?? new Uint8Array(0);
+    return message;
+  },
+};
+
+function createBaseLoopEventBatch(): LoopEventBatch {
+  return { events: [] };
+}
+
+export const LoopEventBatch: MessageFns<LoopEventBatch> = {
+  encode(message: LoopEventBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.events) {
+      LoopEvent.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoopEventBatch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoopEventBatch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.events.push(LoopEvent.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): LoopEventBatch {
+    return {
+      events: globalThis.Array.isArray(object?.events) ? object.events.map((e: any) => LoopEvent.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: LoopEventBatch): unknown {
+    const obj: any = {};
+    if (message.events?.length) {
+      obj.events = message.events.map((e) => LoopEvent.toJSON(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<LoopEventBatch>): LoopEventBatch {
+    return LoopEventBatch.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LoopEventBatch>): LoopEventBatch {
+    const message = createBaseLoopEventBatch();
+    message.events = object.events?.map((e) => LoopEvent.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseLoopEvent(): LoopEvent {
+  return { taskId: 0, payload: undefined };
+}
+
+export const LoopEvent: MessageFns<LoopEvent> = {
+  encode(message: LoopEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.taskId !== 0) {
+      writer.uint32(8).uint32(message.taskId);
+    }
+    switch (message.payload?.$case) {
+      case "started":
+        ApplicationStarted.encode(message.payload.value, writer.uint32(18).fork()).join();
+        break;
+      case "stopped":
+        writer.uint32(24).bool(message.payload.value);
+        break;
+      case "resumed":
+        CallResult.encode(message.payload.value, writer.uint32(34).fork()).join();
+        break;
+      case "timerId":
+        writer.uint32(40).uint32(message.payload.value);
+        break;
+      case "message":
+        NodeMessage.encode(message.payload.value, writer.uint32(50).fork()).join();
+        break;
+      case "memberSnapshot":
+        MemberSnapshot.encode(message.payload.value, writer.uint32(58).fork()).join();
+        break;
+      case "memberChange":
+        MemberChange.encode(message.payload.value, writer.uint32(66).fork()).join();
+        break;
+      case "caughtUp":
+        CaughtUp.encode(message.payload.value, writer.uint32(74).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoopEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoopEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.taskId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.payload = { $case: "started", value: ApplicationStarted.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.payload = { $case: "stopped", value: reader.bool() };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.payload = { $case: "resumed", value: CallResult.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.payload = { $case: "timerId", value: reader.uint32() };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.payload = { $case: "message", value: NodeMessage.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.payload = { $case: "memberSnapshot", value: MemberSnapshot.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.payload = { $case: "memberChange", value: MemberChange.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.payload = { $case: "caughtUp", value: CaughtUp.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): LoopEvent {
+    return {
+      taskId: isSet(object.taskId)
+        ? globalThis.Number(object.taskId)
+        : isSet(object.task_id)
+        ? globalThis.Number(object.task_id)
+        : 0,
+      payload: isSet(object.started)
+        ? { $case: "started", value: ApplicationStarted.fromJSON(object.started) }
+        : isSet(object.stopped)
+        ? { $case: "stopped", value: globalThis.Boolean(object.stopped) }
+        : isSet(object.resumed)
+        ? { $case: "resumed", value: CallResult.fromJSON(object.resumed) }
+        : isSet(object.timerId)
+        ? { $case: "timerId", value: globalThis.Number(object.timerId) }
+        : isSet(object.timer_id)
+        ? { $case: "timerId", value: globalThis.Number(object.timer_id) }
         : isSet(object.message)
         ? { $case: "message", value: NodeMessage.fromJSON(object.message) }
         : isSet(object.memberSnapshot)
@@ -11156,45 +12592,67 @@ export const ApplicationEvent: MessageFns<ApplicationEvent> = {
         ? { $case: "memberChange", value: MemberChange.fromJSON(object.memberChange) }
         : isSet(object.member_change)
         ? { $case: "memberChange", value: MemberChange.fromJSON(object.member_change) }
+        : isSet(object.caughtUp)
+        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caughtUp) }
+        : isSet(object.caught_up)
+        ? { $case: "caughtUp", value: CaughtUp.fromJSON(object.caught_up) }
         : undefined,
-      hasMembership: isSet(object.hasMembership)
-        ? globalThis.Boolean(object.hasMembership)
-        : isSet(object.has_membership)
-        ? globalThis.Boolean(object.has_membership)
-        : false,
     };
   },
 
-  toJSON(message: ApplicationEvent): unknown {
+  toJSON(message: LoopEvent): unknown {
     const obj: any = {};
-    if (message.node !== "") {
-      obj.node = message.node;
+    if (message.taskId !== 0) {
+      obj.taskId = Math.round(message.taskId);
     }
-    if (message.payload?.$case === "lifecycle") {
-      obj.lifecycle = applicationLifecycleToJSON(message.payload.value);
+    if (message.payload?.$case === "started") {
+      obj.started = ApplicationStarted.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "stopped") {
+      obj.stopped = message.payload.value;
+    } else if (message.payload?.$case === "resumed") {
+      obj.resumed = CallResult.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "timerId") {
+      obj.timerId = Math.round(message.payload.value);
     } else if (message.payload?.$case === "message") {
       obj.message = NodeMessage.toJSON(message.payload.value);
     } else if (message.payload?.$case === "memberSnapshot") {
       obj.memberSnapshot = MemberSnapshot.toJSON(message.payload.value);
     } else if (message.payload?.$case === "memberChange") {
       obj.memberChange = MemberChange.toJSON(message.payload.value);
-    }
-    if (message.hasMembership !== false) {
-      obj.hasMembership = message.hasMembership;
+    } else if (message.payload?.$case === "caughtUp") {
+      obj.caughtUp = CaughtUp.toJSON(message.payload.value);
     }
     return obj;
   },
 
-  create(base?: DeepPartial<ApplicationEvent>): ApplicationEvent {
-    return ApplicationEvent.fromPartial(base ?? {});
+  create(base?: DeepPartial<LoopEvent>): LoopEvent {
+    return LoopEvent.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<ApplicationEvent>): ApplicationEvent {
-    const message = createBaseApplicationEvent();
-    message.node = object.node ?? "";
+  fromPartial(object: DeepPartial<LoopEvent>): LoopEvent {
+    const message = createBaseLoopEvent();
+    message.taskId = object.taskId ?? 0;
     switch (object.payload?.$case) {
-      case "lifecycle": {
+      case "started": {
         if (object.payload?.value !== undefined && object.payload?.value !== null) {
-          message.payload = { $case: "lifecycle", value: object.payload.value };
+          message.payload = { $case: "started", value: ApplicationStarted.fromPartial(object.payload.value) };
+        }
+        break;
+      }
+      case "stopped": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "stopped", value: object.payload.value };
+        }
+        break;
+      }
+      case "resumed": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "resumed", value: CallResult.fromPartial(object.payload.value) };
+        }
+        break;
+      }
+      case "timerId": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "timerId", value: object.payload.value };
         }
         break;
       }
@@ -11216,8 +12674,167 @@ export const ApplicationEvent: MessageFns<ApplicationEvent> = {
         }
         break;
       }
+      case "caughtUp": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "caughtUp", value: CaughtUp.fromPartial(object.payload.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseApplicationStarted(): ApplicationStarted {
+  return { node: "", factoryId: 0, hasMembership: false, randomSeed: "", clockOffsetMicros: 0n };
+}
+
+export const ApplicationStarted: MessageFns<ApplicationStarted> = {
+  encode(message: ApplicationStarted, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.factoryId !== 0) {
+      writer.uint32(16).uint32(message.factoryId);
+    }
+    if (message.hasMembership !== false) {
+      writer.uint32(24).bool(message.hasMembership);
+    }
+    if (message.randomSeed !== "") {
+      writer.uint32(34).string(message.randomSeed);
+    }
+    if (message.clockOffsetMicros !== 0n) {
+      if (BigInt.asIntN(64, message.clockOffsetMicros) !== message.clockOffsetMicros) {
+        throw new globalThis.Error("value provided for field message.clockOffsetMicros of type sint64 too large");
+      }
+      writer.uint32(40).sint64(message.clockOffsetMicros);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ApplicationStarted {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseApplicationStarted();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.factoryId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasMembership = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.randomSeed = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.clockOffsetMicros = reader.sint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ApplicationStarted {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      factoryId: isSet(object.factoryId)
+        ? globalThis.Number(object.factoryId)
+        : isSet(object.factory_id)
+        ? globalThis.Number(object.factory_id)
+        : 0,
+      hasMembership: isSet(object.hasMembership)
+        ? globalThis.Boolean(object.hasMembership)
+        : isSet(object.has_membership)
+        ? globalThis.Boolean(object.has_membership)
+        : false,
+      randomSeed: isSet(object.randomSeed)
+        ? globalThis.String(object.randomSeed)
+        : isSet(object.random_seed)
+        ? globalThis.String(object.random_seed)
+        : "",
+      clockOffsetMicros: isSet(object.clockOffsetMicros)
+        ? BigInt(object.clockOffsetMicros)
+        : isSet(object.clock_offset_micros)
+        ? BigInt(object.clock_offset_micros)
+        : 0n,
+    };
+  },
+
+  toJSON(message: ApplicationStarted): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.factoryId !== 0) {
+      obj.factoryId = Math.round(message.factoryId);
+    }
+    if (message.hasMembership !== false) {
+      obj.hasMembership = message.hasMembership;
+    }
+    if (message.randomSeed !== "") {
+      obj.randomSeed = message.randomSeed;
+    }
+    if (message.clockOffsetMicros !== 0n) {
+      obj.clockOffsetMicros = message.clockOffsetMicros.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ApplicationStarted>): ApplicationStarted {
+    return ApplicationStarted.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ApplicationStarted>): ApplicationStarted {
+    const message = createBaseApplicationStarted();
+    message.node = object.node ?? "";
+    message.factoryId = object.factoryId ?? 0;
     message.hasMembership = object.hasMembership ?? false;
+    message.randomSeed = object.randomSeed ?? "";
+    message.clockOffsetMicros = (object.clockOffsetMicros !== undefined && object.clockOffsetMicros !== null)
+      ? BigInt(object.clockOffsetMicros)
+      : 0n;
     return message;
   },
 };
@@ -17761,26 +19378,27 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-     * event loops of the client libraries are built on this method.
+     * Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+     * this method, and a loop exists as long as its stream.
      *
-     * Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-     * it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-     * The nodes then take turns in the order in which they were added to the network.
+     * The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+     * time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+     * task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+     * on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+     *
+     * Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+     * and the stream stays open.
      *
      * Errors:
      *
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-     * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-     * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
      */
-    pollEventLoop: {
-      name: "PollEventLoop",
-      requestType: PollEventLoopRequest as typeof PollEventLoopRequest,
-      requestStream: false,
-      responseType: PollEventLoopResponse as typeof PollEventLoopResponse,
-      responseStream: false,
+    runEventLoop: {
+      name: "RunEventLoop",
+      requestType: RunEventLoopRequest as typeof RunEventLoopRequest,
+      requestStream: true,
+      responseType: RunEventLoopResponse as typeof RunEventLoopResponse,
+      responseStream: true,
       options: {},
     },
     /**
@@ -18153,24 +19771,25 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    */
   runUntil(request: RunUntilRequest, context: CallContext & CallContextExt): Promise<DeepPartial<RunUntilResponse>>;
   /**
-   * Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-   * event loops of the client libraries are built on this method.
+   * Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+   * this method, and a loop exists as long as its stream.
    *
-   * Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-   * it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-   * The nodes then take turns in the order in which they were added to the network.
+   * The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+   * time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+   * task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+   * on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+   *
+   * Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+   * and the stream stays open.
    *
    * Errors:
    *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-   * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-   * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
    */
-  pollEventLoop(
-    request: PollEventLoopRequest,
+  runEventLoop(
+    request: AsyncIterable<RunEventLoopRequest>,
     context: CallContext & CallContextExt,
-  ): Promise<DeepPartial<PollEventLoopResponse>>;
+  ): ServerStreamingMethodResult<DeepPartial<RunEventLoopResponse>>;
   /**
    * Sets the rate at which the virtual time of an emulated network advances.
    *
@@ -18485,24 +20104,25 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    */
   runUntil(request: DeepPartial<RunUntilRequest>, options?: CallOptions & CallOptionsExt): Promise<RunUntilResponse>;
   /**
-   * Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-   * event loops of the client libraries are built on this method.
+   * Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+   * this method, and a loop exists as long as its stream.
    *
-   * Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-   * it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-   * The nodes then take turns in the order in which they were added to the network.
+   * The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+   * time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+   * task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+   * on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+   *
+   * Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+   * and the stream stays open.
    *
    * Errors:
    *
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-   * - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-   * - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
    */
-  pollEventLoop(
-    request: DeepPartial<PollEventLoopRequest>,
+  runEventLoop(
+    request: AsyncIterable<DeepPartial<RunEventLoopRequest>>,
     options?: CallOptions & CallOptionsExt,
-  ): Promise<PollEventLoopResponse>;
+  ): AsyncIterable<RunEventLoopResponse>;
   /**
    * Sets the rate at which the virtual time of an emulated network advances.
    *

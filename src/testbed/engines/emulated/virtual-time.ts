@@ -68,8 +68,8 @@ export class VirtualTime implements Time {
   isScheduledWait = false;
   private readonly actions = new ActionQueue();
   private readonly conditions = new PendingConditions();
-  /** Number of callers that currently need virtual time to advance (see `keepRunning`). */
-  private waiters = 0;
+  /** Numbers of calls to `keepRunning`, `hold` and `drive` that have not been released. */
+  private readonly claims = { wait: 0, hold: 0, drive: 0 };
   private isPauseRequested = false;
   /** Whether due actions were deferred. They run before any further event. */
   private hasDeferredActions = false;
@@ -148,13 +148,26 @@ export class VirtualTime implements Time {
 
   /** Keeps time advancing until the returned function is called. */
   keepRunning(): () => void {
-    if (this.isScheduledWait) return () => {};
+    return this.isScheduledWait ? () => {} : this.claim('wait');
+  }
+
+  hold(): () => void {
+    return this.claim('hold');
+  }
+
+  drive(): () => void {
+    return this.claim('drive');
+  }
+
+  private claim(kind: keyof VirtualTime['claims']): () => void {
     let isReleased = false;
-    this.waiters++;
+    this.claims[kind]++;
     this.scheduleSlice();
     return () => {
-      if (!isReleased) this.waiters--;
+      if (isReleased) return;
       isReleased = true;
+      this.claims[kind]--;
+      if (kind === 'hold') this.scheduleSlice();
     };
   }
 
@@ -194,10 +207,9 @@ export class VirtualTime implements Time {
   }
 
   private get shouldAdvance(): boolean {
-    return (
-      this.end === undefined &&
-      (this.conditions.size > 0 || this.waiters > 0 || this.hasDeferredActions || this.pace !== undefined)
-    );
+    const { wait, hold, drive } = this.claims;
+    const isAwaited = (this.conditions.size > 0 || wait > 0) && (hold === 0 || drive > 0);
+    return this.end === undefined && (isAwaited || this.hasDeferredActions || this.pace !== undefined);
   }
 
   private readonly runSlice = (): void => {

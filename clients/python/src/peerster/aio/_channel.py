@@ -2,17 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
 from urllib.parse import quote
+from weakref import WeakMethod
 
 import grpc
 
 from peerster._clock import is_wall_clock_faked
 from peerster._deadline import Deadline
 from peerster._requests import Seconds
-from peerster.aio._grpc import ResponseStream, StreamReader, call_without_deadline, unary_result
-from peerster.errors import PeersterError, describe_timeout, timed_out, translate_errors
+from peerster.aio._grpc import (
+    ResponseStream,
+    Result,
+    StreamReader,
+    call_with_deadline,
+    call_without_deadline,
+    resolve,
+    unary_result,
+)
+from peerster.errors import PeersterError, describe_timeout, timed_out, to_rpc_error, translate_errors
+from peerster.v1alpha.network_pb2 import CallResult, NetworkState
 
 if TYPE_CHECKING:
     from peerster.aio._grpc import StreamUnaryMultiCallable, UnaryStreamMultiCallable, UnaryUnaryMultiCallable
@@ -23,6 +34,33 @@ Out = TypeVar("Out")
 
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
+_STATE_TRAILER_KEY = "peerster-network-state-bin"
+
+current_handler: ContextVar[Callable[[object, Any, Metadata, float | None], TunneledCall | None] | None]
+current_handler = ContextVar("current_handler", default=None)
+"""Starts a call on behalf of the running handler, or returns None if the call does not address the handler's network."""
+state_listeners: set[WeakMethod[Callable[[NetworkState], None]]] = set()
+"""The open event loops, which must learn when another call has moved a clock or changed a node."""
+
+
+class TunneledCall:
+    """A call over the stream of an event loop. The first read suspends the handler until the call has ended."""
+
+    def __init__(self, perform: Callable[[], Result[CallResult]], decode: Callable[[bytes], object]) -> None:
+        self._perform, self._decode = perform, decode
+        self._result: CallResult | None = None
+
+    async def next(self, timeout: float | None) -> Any:
+        result = self._result = self._result or await resolve(self._perform())
+        if result.responses:
+            return self._decode(result.responses.pop(0))
+        raise to_rpc_error(result.error) if result.HasField("error") else StopAsyncIteration
+
+    def cancel(self) -> None:
+        self._result = CallResult()
+
+    async def trailing_metadata(self) -> None:
+        return None
 
 
 def build_metadata(token: str, node: str | None = None, network: str | None = None) -> Metadata:
@@ -41,12 +79,27 @@ async def call(
     """Makes a unary call. ``timeout`` is in seconds."""
     timeout_message = describe_timeout(type(request).__name__.removesuffix("Request"), timeout)
     with translate_errors(timeout_message):
-        if not is_wall_clock_faked():
-            return await unary_result(method(request, timeout=timeout, metadata=metadata))
+        if (handler := current_handler.get()) and (tunneled := handler(method, request, metadata, timeout)):
+            return cast(Out, await tunneled.next(None))
+        invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
         try:
-            return await call_without_deadline(method, request, metadata, timeout)
+            response, trailers = await invoke(method, request, metadata, timeout)
         except TimeoutError:
             raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, timeout_message) from None
+        except grpc.RpcError as error:
+            _report_state(getattr(error, "trailing_metadata", tuple)())
+            raise
+        _report_state(trailers)
+        return response
+
+
+def _report_state(trailers: Any) -> None:
+    for key, value in trailers or ():
+        if key == _STATE_TRAILER_KEY:
+            state = NetworkState.FromString(value)
+            for reference in list(state_listeners):
+                if listener := reference():
+                    listener(state)
 
 
 class _ListRequest(Protocol):
@@ -82,9 +135,9 @@ async def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[I
 class Stream(AsyncIterator[Out], Generic[Out]):
     """An iterator over the responses of a server-streaming call. The stream remains usable after TIMED_OUT."""
 
-    def __init__(self, rpc: ResponseStream[Out], timeout: Seconds | None) -> None:
+    def __init__(self, rpc: ResponseStream[Out] | TunneledCall, timeout: Seconds | None) -> None:
         self._rpc = rpc
-        self._reader = StreamReader(rpc)
+        self._reader: StreamReader[Out] = cast(Any, rpc) if isinstance(rpc, TunneledCall) else StreamReader(rpc)
         self._timeout = timeout
         self._closed = False
 
@@ -93,6 +146,8 @@ class Stream(AsyncIterator[Out], Generic[Out]):
         cls, method: UnaryStreamMultiCallable[In, Out], request: In, metadata: Metadata, timeout: Seconds | None = None
     ) -> Stream[Out]:
         """Starts the call. ``timeout`` applies to each response."""
+        if (handler := current_handler.get()) and (tunneled := handler(method, request, metadata, None)):
+            return cls(tunneled, timeout)
         with translate_errors():
             return cls(method(request, metadata=metadata), timeout)
 
@@ -118,6 +173,11 @@ class Stream(AsyncIterator[Out], Generic[Out]):
             if self._closed:
                 raise StopAsyncIteration from None
             raise
+
+    async def finish(self) -> None:
+        """Reads the end of a stream that has delivered its last response."""
+        await anext(self, None)
+        _report_state(await self._rpc.trailing_metadata())
 
     def close(self) -> None:
         self._closed = True

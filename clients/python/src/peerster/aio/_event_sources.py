@@ -1,201 +1,193 @@
-"""The two sources of events for an ``EventLoop``: a network server and a standalone node.
-
-Both follow the contract of NetworkService.PollEventLoop. A poll returns one event, or no event once the deadline has
-been reached. Lifecycle events come first, and they are the only events that a negative deadline can return. All times
-are integer nanoseconds.
-"""
+"""The two sources of events for an ``EventLoop``. Both respond to the requests of NetworkService.RunEventLoop."""
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Collection
+import heapq
 from contextlib import suppress
+from functools import partial
+from math import inf
 from typing import Any
 
 from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
 from peerster._resume import Backoff
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, Stream
-from peerster.aio._grpc import sleep, wait_for_any
+from peerster.aio._grpc import DuplexStream, Future, wait_for_any
 from peerster.aio.network import Network
 from peerster.aio.node import Node
-from peerster.enums import Engine
-from peerster.errors import PeersterError
+from peerster.errors import PeersterError, client_closed, invalid_state, translate_errors
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
 SECOND_NS = 1_000_000_000
-PAST = -SECOND_NS
-"""A deadline that has always passed, even at time 0."""
+_CONDITION_INTERVAL_NS = SECOND_NS // 10
+_MAX_BATCH_MESSAGES = 16
+"""Limits the time for which a backlog of messages delays the timers of a standalone node."""
 
 
 class NetworkSource:
-    """The events of a network's nodes, which the server orders."""
+    """The stream to a network server, which orders all events."""
 
     def __init__(self, network: Network) -> None:
-        self.seed = network.seed
-        self.is_virtual = False
-        self._network = network
-        self._is_open = False
-        self._loop_id = ""
-        self._event_count = 0
+        with translate_errors():
+            self._stream = DuplexStream(network.rpc.RunEventLoop, network._metadata)
+        self._pending_count = 0
 
-    async def open(self) -> None:
-        if not self._is_open:
-            info = await self._network.info()
-            self.seed, self.is_virtual, self._is_open = info.seed, info.engine is Engine.EMULATED, True
+    async def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
+        self._stream.write(request)
+        self._pending_count += 1
+        with translate_errors():
+            while (response := await self._stream.read()) is not None:
+                self._pending_count -= 1
+                if self._pending_count == 0:  # Earlier responses belong to a run that was canceled.
+                    return response
+        raise client_closed("the event loop is closed")
 
-    async def nodes(self) -> dict[str, Node]:
-        return {status.name: self._network[status.name] for status in await self._network.node_statuses()}
-
-    async def time(self) -> int:
-        return (await self._call("", (), PAST)).time.ToNanoseconds()
-
-    async def poll(self, nodes: Collection[str], deadline: int) -> tuple[int, npb.ApplicationEvent | None]:
-        response = await self._call(self._loop_id, nodes, deadline)
-        event = response.event if response.HasField("event") else None
-        self._loop_id = response.loop_id
-        self._event_count += event is not None
-        return response.time.ToNanoseconds(), event
-
-    async def check_connection(self) -> None:
-        """Does nothing, because the server tracks the state of its nodes."""
-
-    async def explain(self) -> str:
-        """Returns the reason why the network has not converged, or an empty string."""
-        explanation = await self._network.explain()
-        return "" if explanation.converged else explanation.description
+    def interrupt(self) -> None:
+        self._stream.write(npb.RunEventLoopRequest(interrupt=True))
 
     async def close(self) -> None:
-        if self._loop_id:
-            with suppress(PeersterError):  # The network may be gone, and the loop with it.
-                await self.poll((), PAST)
-
-    async def _call(self, loop_id: str, nodes: Collection[str], deadline: int) -> npb.PollEventLoopResponse:
-        request = npb.PollEventLoopRequest(
-            network=self._network.name, loop_id=loop_id, nodes=nodes, event_count=self._event_count if loop_id else 0
-        )
-        request.deadline.FromNanoseconds(deadline)
-        timeout = CALL_TIMEOUT_SECONDS if deadline == PAST else None
-        return await self._network._call(self._network.rpc.PollEventLoop, request, timeout)
+        self._stream.write(None)
+        with suppress(PeersterError), translate_errors():  # The network may be gone, and the loop with it.
+            if self._pending_count == 0:
+                await self._stream.read()  # The server has canceled the handlers' calls when it ends the stream.
 
 
 class NodeSource:
-    """The events of a standalone node. A lost connection stops the application, and a new connection starts it.
-
-    The streams are read only when all earlier events have been returned, so a slow application applies backpressure.
-    """
-
-    seed = None
-    is_virtual = False
+    """The watches of a standalone node, and timers. Each connection to the node starts the application again."""
 
     def __init__(self, node: Node) -> None:
         self._node = node
         self._created_at = monotonic_ns()
         self._streams: list[Stream[Any]] = []
-        self._lifecycle: deque[npb.ApplicationEvent] = deque()
-        self._events: deque[npb.ApplicationEvent] = deque()
+        self._task_id = 0
+        self._batch: list[npb.LoopEvent] = []
+        self._backlog: list[npb.LoopEvent] = []
+        self._timers: dict[int, npb.LoopTimer] = {}
+        self._due_times: list[tuple[int, int]] = []  # A heap of due times with timer IDs.
+        self._batch_time = 0
+        self._interrupted: Future[None] = Future()
         self._backoff = Backoff()
-        self._retry = Deadline(0)
-        self._served_deadline = PAST  # Deadline of the poll that returned the latest message or member change.
+        self._retry_time = inf
+        self._factory_id = 0
 
-    async def open(self) -> None:
-        """Does nothing, because the connection is needed only when an application starts."""
+    async def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
+        response = npb.RunEventLoopResponse()
+        del self._batch[: request.consumed_event_count]
+        for timer in request.new_timers:
+            self._timers[timer.id] = timer
+            heapq.heappush(self._due_times, (timer.due_time.ToNanoseconds(), timer.id))
+        for timer_id in request.canceled_timer_ids:
+            self._timers.pop(timer_id, None)
+        if request.HasField("start"):
+            await self._start(request.start)
+        elif request.HasField("next"):
+            end = request.next.deadline.ToNanoseconds() if request.next.HasField("deadline") else inf
+            if not request.next.wait:
+                await self._check_connection()
+            elif self._batch_time > end:
+                response.deadline_reached = True
+            elif not self._batch:
+                await self._fill_batch(end, request.next.has_condition)
+            response.batch.CopyFrom(npb.LoopEventBatch(events=self._batch))
+        response.state.time.FromNanoseconds(self._now())
+        return response
 
-    async def nodes(self) -> dict[str, Node]:
-        if not self._streams:
-            await self._connect()
-        return {self._node.name: self._node}
-
-    async def time(self) -> int:
-        return monotonic_ns() - self._created_at
-
-    async def poll(self, nodes: Collection[str], deadline: int) -> tuple[int, npb.ApplicationEvent | None]:
-        end = Deadline((deadline - await self.time()) / SECOND_NS)
-        # Return one event per deadline even if it has passed. Otherwise, overdue timers could block all messages.
-        may_deliver = end.remaining() != 0 or deadline not in (PAST, self._served_deadline)
-        while True:
-            if not self._lifecycle and not self._events:
-                await self._wait(bool(nodes), end)
-            if nodes and self._lifecycle:
-                return await self.time(), self._lifecycle.popleft()
-            if nodes and self._events and may_deliver:
-                self._served_deadline = deadline
-                return await self.time(), self._events.popleft()
-            if not nodes:
-                await sleep(end.remaining() or 0)
-            if end.remaining() == 0:
-                return await self.time(), None
-
-    async def check_connection(self) -> None:
-        """Detects a lost connection immediately. The streams report it only after their buffered messages."""
-        try:
-            await self._node.info()
-        except PeersterError as error:
-            await self._handle_error(error)
-
-    async def explain(self) -> str:
-        return ""
+    def interrupt(self) -> None:
+        with suppress(Exception):  # Another thread may have completed the future already.
+            self._interrupted.set_result(None)
 
     async def close(self) -> None:
-        streams, self._streams = self._streams, []
-        self._events.clear()
+        self.interrupt()
+        streams, self._streams, self._backlog = self._streams, [], []
         for stream in streams:
             stream.close()
             with suppress(PeersterError, StopAsyncIteration):  # Waits until the pending read has ended.
                 await stream.read(Deadline(CALL_TIMEOUT_SECONDS))
 
-    async def _wait(self, is_needed: bool, end: Deadline) -> None:
-        """Reads at most one response from each stream, or makes at most one attempt to reconnect."""
+    def _now(self) -> int:
+        return monotonic_ns() - self._created_at
+
+    async def _start(self, start: npb.StartApplications) -> None:
+        if self._task_id:
+            raise invalid_state(f"{self._node.name} already has an application: use another EventLoop")
+        if start.nodes.names and start.nodes.names[:] != [(await self._node.info()).name]:
+            raise ValueError(f"invalid nodes {start.nodes.names}: the loop has only the node {self._node.name}")
+        self._factory_id = start.factory_id
+        await self._connect()
+
+    async def _check_connection(self) -> None:
+        """Detects a lost connection immediately. The streams report it only after their buffered messages."""
         try:
-            if self._streams:
-                await wait_for_any([stream._reader for stream in self._streams], end.remaining())
-                for stream in self._streams:
-                    if stream._reader.start().done():
-                        self._accept(await stream.read(Deadline(None)))
-            elif is_needed and self._retry.remaining() == 0:
-                await self._connect()
-            elif is_needed:
-                await sleep(end.clamp(self._retry.remaining() or 0))
+            if self._streams and (await self._node.info()).start_time != self._start_time:
+                await self._disconnect(None)
         except PeersterError as error:
-            await self._handle_error(error)
-        except StopAsyncIteration:
-            await self._handle_error(None)
+            await self._disconnect(error)
+
+    async def _fill_batch(self, end: float, has_condition: bool) -> None:
+        timer_time = self._due_times[0][0] if self._due_times else inf
+        check_time = self._now() + _CONDITION_INTERVAL_NS if has_condition else inf
+        await self._receive(min(end, timer_time, check_time, self._retry_time))
+        self._batch += self._backlog[:_MAX_BATCH_MESSAGES]
+        del self._backlog[:_MAX_BATCH_MESSAGES]
+        now = self._batch_time = self._now()
+        while self._due_times and self._due_times[0][0] <= min(now, end):
+            due, timer_id = heapq.heappop(self._due_times)
+            if (timer := self._timers.pop(timer_id, None)) is None:
+                continue
+            self._batch.append(npb.LoopEvent(task_id=timer.task_id, timer_id=timer_id))
+            if interval := timer.interval.ToNanoseconds():
+                self._timers[timer_id] = timer
+                heapq.heappush(self._due_times, (now + interval - (now - due) % interval, timer_id))
+
+    async def _receive(self, until: float) -> None:
+        """Reads at most one response from each stream. A backlog stops the reading, which applies backpressure."""
+        if self._backlog:
+            return
+        reads = [stream._reader.start() for stream in self._streams]
+        timeout = None if until == inf else max(0, until - self._now()) / SECOND_NS
+        await wait_for_any([*reads, self._interrupted], timeout)
+        self._interrupted = Future()
+        try:
+            for stream, read in zip(self._streams, reads, strict=False):
+                if read.done():
+                    self._accept(await stream.read(Deadline(None)))
+            if self._now() >= self._retry_time:
+                await self._connect()
+        except (PeersterError, StopAsyncIteration) as error:
+            await self._disconnect(error)
 
     async def _connect(self) -> None:
         node = self._node
-        has_membership = (await node.info()).membership is not None
-        try:
-            if has_membership:
-                await self._subscribe(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
-            request = pb.WatchRumorsRequest(from_beginning=True)
-            await self._subscribe(Stream.open(node.rpc.WatchRumors, request, node._metadata))
-        except BaseException:
-            await self.close()
-            raise
+        info = await node.info()
+        self._start_time, has_membership = info.start_time, info.membership is not None
+        request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True)
+        self._streams = [Stream.open(node.rpc.WatchRumors, request, node._metadata)]
+        if has_membership:
+            self._streams.append(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
+        first_responses = [await stream.first() for stream in self._streams]
+        self._task_id, self._retry_time = self._task_id + 1, inf
         self._backoff.reset()
-        started = npb.APPLICATION_LIFECYCLE_STARTED
-        self._lifecycle.append(npb.ApplicationEvent(node=node.name, lifecycle=started, has_membership=has_membership))
-
-    async def _subscribe(self, stream: Stream[Any]) -> None:
-        self._streams.append(stream)
-        self._accept(await stream.first())
+        started = npb.ApplicationStarted(node=node.name, factory_id=self._factory_id, has_membership=has_membership)
+        self._batch.insert(0, npb.LoopEvent(task_id=self._task_id, started=started))
+        for response in first_responses:
+            self._accept(response)
 
     def _accept(self, response: pb.WatchRumorsResponse | pb.WatchMembersResponse) -> None:
-        name = self._node.name
+        event = partial(npb.LoopEvent, task_id=self._task_id)
         if isinstance(response, pb.WatchRumorsResponse):
-            self._events.extend(npb.ApplicationEvent(node=name, message=entry) for entry in response.batch.messages)
+            self._backlog += [event(message=message) for message in response.batch.messages]
+            if response.HasField("caught_up"):
+                self._backlog.append(event(caught_up=response.caught_up))
         elif response.HasField("snapshot"):
-            self._events.append(npb.ApplicationEvent(node=name, member_snapshot=response.snapshot))
+            self._backlog.append(event(member_snapshot=response.snapshot))
         elif response.HasField("change"):
-            self._events.append(npb.ApplicationEvent(node=name, member_change=response.change))
+            self._backlog.append(event(member_change=response.change))
 
-    async def _handle_error(self, error: PeersterError | None) -> None:
+    async def _disconnect(self, error: Exception | None) -> None:
         """Stops the application and schedules a reconnection. Raises errors that a reconnection cannot fix."""
-        if self._streams:
-            stopped = npb.APPLICATION_LIFECYCLE_STOPPED
-            self._lifecycle.append(npb.ApplicationEvent(node=self._node.name, lifecycle=stopped))
-            await self.close()
-        self._retry = Deadline(self._backoff.next_delay())
-        if error is not None and not error.is_transient and error.code.name != "DEADLINE_EXCEEDED":
+        self._batch.insert(0, npb.LoopEvent(task_id=self._task_id, stopped=True))
+        await self.close()
+        self._retry_time = self._now() + self._backoff.next_delay() * SECOND_NS
+        if isinstance(error, PeersterError) and not error.is_transient and error.code.name != "DEADLINE_EXCEEDED":
             raise error

@@ -6,7 +6,8 @@ import asyncio
 import inspect
 import threading
 import time
-from collections.abc import Awaitable, Callable, Iterable
+from asyncio import Future as Future
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, cast
 
 import grpc
@@ -33,6 +34,7 @@ Channel = grpc.aio.Channel
 sleep = asyncio.sleep
 run_blocking = asyncio.to_thread
 
+In = TypeVar("In")
 Out = TypeVar("Out")
 Out_co = TypeVar("Out_co", covariant=True)
 
@@ -85,13 +87,21 @@ async def unary_result(call: Awaitable[Out]) -> Out:
     return _result(pending)
 
 
+async def call_with_deadline(
+    method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
+) -> tuple[Out, Any]:
+    """Makes a unary call, and returns its response and its trailers."""
+    pending = method(request, timeout=timeout, metadata=metadata)
+    return await unary_result(pending), await pending.trailing_metadata()
+
+
 async def call_without_deadline(
     method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
-) -> Out:
+) -> tuple[Out, Any]:
     """Makes a unary call that has no gRPC deadline. Cancels it and raises TimeoutError after ``timeout`` seconds."""
     _require_running_clock()
     try:
-        return await asyncio.wait_for(unary_result(method(request, metadata=metadata)), timeout)
+        return await asyncio.wait_for(call_with_deadline(method, request, metadata, None), timeout)
     except asyncio.TimeoutError:  # A different class than TimeoutError in Python 3.10.
         raise TimeoutError from None
 
@@ -114,6 +124,8 @@ class ResponseStream(Protocol[Out_co]):
         """Returns the next response, or ``grpc.aio.EOF``."""
 
     def cancel(self) -> object: ...
+
+    def trailing_metadata(self) -> Any: ...
 
 
 class StreamReader(Generic[Out]):
@@ -143,10 +155,33 @@ class StreamReader(Generic[Out]):
         return cast(Out, response)
 
 
-async def wait_for_any(readers: Iterable[StreamReader[Any]], timeout: float | None) -> None:
-    """Waits until a reader has a response or an error, or for ``timeout`` seconds."""
+class DuplexStream(Generic[In, Out]):
+    """A bidirectional call."""
+
+    def __init__(self, method: grpc.aio.StreamStreamMultiCallable[In, Out], metadata: Any) -> None:
+        self._requests: asyncio.Queue[In | None] = asyncio.Queue()
+        self._reader: StreamReader[Out] = StreamReader(method(self._drain(), metadata=metadata))
+
+    def write(self, request: In | None) -> None:
+        """Sends a request without blocking. None ends the requests."""
+        self._requests.put_nowait(request)
+
+    async def read(self) -> Out | None:
+        """Returns the next response, or None at the end of the call."""
+        try:
+            return await self._reader.next(None)
+        except StopAsyncIteration:
+            return None
+
+    async def _drain(self) -> AsyncIterator[In]:
+        while (request := await self._requests.get()) is not None:
+            yield request
+
+
+async def wait_for_any(futures: Iterable[Future[Any]], timeout: float | None) -> None:
+    """Waits until one of the futures is done, or for ``timeout`` seconds."""
     _require_running_clock()
-    await asyncio.wait([reader.start() for reader in readers], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+    await asyncio.wait(futures, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
 
 
 def _result(done: asyncio.Future[Out]) -> Out:

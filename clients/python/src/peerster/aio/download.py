@@ -38,6 +38,7 @@ class Download(AsyncIterator[DownloadProgress]):
         if response.WhichOneof("event") == "progress":
             return convert(DownloadProgress, response.progress)
         self.file = convert(File, response.file)
+        await self._responses.finish()
         raise StopAsyncIteration
 
     async def result(self) -> File:

@@ -1,73 +1,72 @@
 """An event loop that runs applications on the nodes of a network, or on one standalone node.
 
-The loop polls its source before every handler and every timer. Virtual time stops between polls, which makes a run
-deterministic, and a node that a handler kills is reported before its application can run again. Internally, times are
-integer nanoseconds, so that periodic timers do not drift.
+The source decides the order of all events and timers, and the loop only runs their handlers (docs/design/event-loop.md).
+Internally, times are integer nanoseconds of network time.
 """
 
 from __future__ import annotations
 
-import heapq
 import itertools
-import warnings
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+import time
+from collections import deque
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
-from fnmatch import fnmatchcase
 from functools import partial
 from math import inf
 from random import Random
 from types import MappingProxyType, TracebackType
 from typing import Any, TypeVar, overload
+from weakref import WeakMethod
 
 import grpc
+from google.protobuf.message_factory import GetMessageClass
 
 from peerster import _requests as to
 from peerster._clock import monotonic_ns
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
-from peerster.aio._event_sources import PAST, SECOND_NS, NetworkSource, NodeSource
+from peerster.aio._channel import Metadata, TunneledCall, current_handler, state_listeners
+from peerster.aio._event_sources import SECOND_NS, NetworkSource, NodeSource
+from peerster.aio._fiber import Fiber
 from peerster.aio._grpc import Result, call_if_sync, resolve
 from peerster.aio.network import Network
 from peerster.aio.node import Node
-from peerster.errors import PeersterError, client_closed
+from peerster.errors import PeersterError, client_closed, invalid_state, to_rpc_error, translate_errors
 from peerster.models import MemberChange, MemberSnapshot, Message
+from peerster.v1 import node_pb2
 from peerster.v1alpha import network_pb2 as pb
 
-_CONDITION_INTERVAL_NS = SECOND_NS // 10
-"""Maximum network time between two checks of a condition, which may depend on state that produces no events."""
-_MAX_POLL_NS = 3600 * SECOND_NS
-"""Length of one poll in a run without a time limit, because every poll needs a deadline."""
-
 Instance = TypeVar("Instance")
+
+_MODELS: dict[str, type] = {"message": Message, "member_snapshot": MemberSnapshot, "member_change": MemberChange}
 
 
 class Timer:
     """A scheduled call, returned by ``call_later`` and ``call_every``."""
 
-    def __init__(self, callback: Callable[[], object], app: Application | None, interval: int, order: int) -> None:
-        self._callback = callback
-        self._app = app
-        self._interval = interval
-        self._order = order
-        self._due = 0
-        self._is_canceled = False
-
-    def __lt__(self, other: Timer) -> bool:
-        return (self._due, self._order) < (other._due, other._order)
+    def __init__(self, loop: EventLoop, request: pb.LoopTimer, callback: Callable[[], object]) -> None:
+        self._loop, self._request, self._callback = loop, request, callback
 
     def cancel(self) -> None:
         """Prevents all further calls. Has no effect if the timer has already fired or was canceled."""
-        self._is_canceled = True
+        if self._loop._timers.pop(self._request.id, None):
+            self._loop._canceled_timers.append(self._request.id)
+
+
+@dataclass
+class _Subscription:
+    description: str
+    handler: Callable[..., object]
+    topic: str | None
 
 
 class Application:
     """The interface between one instance of an application and its node. ``EventLoop.start`` creates it.
 
-    When the node stops, the loop discards the instance with its handlers and timers. While the node is paused, they
-    wait. If a handler fails with a PeersterError because its node has just stopped, the application counts as crashed
-    and the run continues. If the node has just been paused, the loop issues a warning and keeps the instance.
+    The handlers of one instance never overlap. While the node is paused, they wait. When the node stops, the loop
+    discards the instance with its handlers and timers, and a handler that is waiting for a call does not continue.
 
     Attributes:
         node: Client of the node, for example for ``app.node.send("hello")``.
@@ -76,28 +75,33 @@ class Application:
             starts. On a standalone node, the operating system seeds it.
     """
 
-    def __init__(self, loop: EventLoop, node: Node, random: Random, has_membership: bool) -> None:
+    def __init__(self, loop: EventLoop, task_id: int, node: Node, started: pb.ApplicationStarted) -> None:
         self.node = node
-        self.name = node.name
-        self.random = random
-        self._loop = loop
-        self._has_membership = has_membership
-        self._message_handlers: list[Callable[[Message], object]] = []
-        self._member_handlers: list[Callable[[MemberSnapshot | MemberChange], object]] = []
-        self._held_timers: list[Timer] = []
-        self._is_paused = False
-        self._is_stopped = False
+        self.name = started.node
+        self.random = Random(started.random_seed or None)
+        self._loop, self._task_id, self._started = loop, task_id, started
+        self._subscriptions: dict[str, list[_Subscription]] = {}
+        self._remaining: list[_Subscription] = []  # The handlers that have yet to receive the current event.
 
-    def on_message(self, handler: Callable[[Message], object]) -> None:
+    def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
 
         A handler that is registered at the start receives the log from the beginning, so the application can rebuild
         its state after a restart. A gap has no payload, and its ``gap`` attribute is not None.
 
-        Timers do not wait for the log. After a restart, a timer can fire before the node has caught up from its peers,
-        and even before its stored log is delivered. Make the work of timers idempotent.
+        Args:
+            handler: A function that takes a ``Message``.
+            topic: Selects the messages with this topic, and gaps, which may hide such messages. An empty string selects
+                the messages without a topic.
         """
-        self._message_handlers.append(handler)
+        self._subscribe(["message"], "message handler", handler, topic)
+
+    def on_caught_up(self, handler: Callable[[], object]) -> None:
+        """Calls ``handler`` once, after the node's log and what the node was missing from its reachable neighbors.
+
+        Register it at the start. Timers do not wait for the log, so start those that need current state from here.
+        """
+        self._subscribe(["caught_up"], "catch-up handler", handler)
 
     def on_member_change(self, handler: Callable[[MemberSnapshot | MemberChange], object]) -> None:
         """Calls ``handler`` with a ``MemberSnapshot`` and then with each ``MemberChange``. Register it at the start.
@@ -105,9 +109,9 @@ class Application:
         Raises:
             PeersterError: INVALID_STATE if the node runs without membership.
         """
-        if not self._has_membership:
-            raise _invalid_state(f"{self.name} runs without membership: start it with join=... or membership=True")
-        self._member_handlers.append(handler)
+        if not self._started.has_membership:
+            raise invalid_state(f"{self.name} runs without membership: start it with join=... or membership=True")
+        self._subscribe(["member_snapshot", "member_change"], "member handler", handler)
 
     def call_later(self, delay: Seconds, callback: Callable[[], object]) -> Timer:
         """Calls ``callback`` once, after ``delay`` seconds of network time. Raises ValueError for a negative delay."""
@@ -124,34 +128,57 @@ class Application:
         return self._loop._schedule(_nanoseconds("interval", interval), callback, self, repeats=True)
 
     def time(self) -> float:
-        """Returns the network time in seconds. Use it instead of the wall clock, which a seed cannot reproduce."""
-        if not self._loop._is_running:
-            call_if_sync(self._loop.time)
-        return self._loop._clock() / SECOND_NS
+        """Returns the Unix time in seconds. Use it instead of ``time.time``, which a seed cannot reproduce.
+
+        The emulated engine starts at a fixed date. Everywhere else, this is the machine's clock, which can jump. Timers
+        are not affected by jumps or by the loop's ``clock_skew``.
+        """
+        return self._loop._unix_time() + self._started.clock_offset_micros / 1e6
+
+    def _subscribe(self, kinds: list[str], role: str, handler: Callable[..., object], topic: str | None = None) -> None:
+        subscription = _Subscription(_describe(role, handler, self), handler, topic)
+        for kind in kinds:
+            self._subscriptions.setdefault(kind, []).append(subscription)
 
 
-@dataclass
-class _Slot:
-    """A node on which an application was started. ``instances`` is shared by all nodes of one ``start`` call."""
+class _Invocation:
+    """One run of a handler. Its calls to the loop's network travel over the loop's stream."""
 
-    node: Node
-    factory: Callable[[Application], object]
-    instances: dict[str, Any]
-    start_count: int = 0
-    app: Application | None = None
+    def __init__(self, methods: Mapping[object, Any], task_id: int, description: str, run: Callable[[], object]):
+        self.task_id, self.description, self._methods = task_id, description, methods
+        self.fiber: Fiber[pb.HandlerCall, pb.CallResult] = Fiber(partial(self._main, run))
+
+    async def _main(self, run: Callable[[], object]) -> None:
+        current_handler.set(self)
+        await resolve(run())
+
+    def __call__(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> TunneledCall | None:
+        if (method := self._methods.get(stub)) is None or not self.fiber.can_ask():
+            return None
+        call = pb.HandlerCall(
+            task_id=self.task_id,
+            method=f"/{method.containing_service.full_name}/{method.name}",
+            node=dict(metadata).get("peerster-node", ""),
+            request=request.SerializeToString(),
+            timeout=None if timeout is None else to.duration(timeout),
+            handler=self.description,
+        )
+        return TunneledCall(partial(self.fiber.ask, call), GetMessageClass(method.output_type).FromString)
 
 
 class EventLoop:
     """Runs applications on the nodes of a network, or on one standalone node.
 
-    Handlers run one at a time, and only during ``run_for`` and ``run_until``. Within one instant, applications start
-    and stop first, then messages and member changes are delivered, and then timers fire in the order of their creation.
-    With asyncio, every handler, callback and condition can be a coroutine function.
+    Handlers run one at a time, and only during ``start``, ``run_for`` and ``run_until``. Within one instant,
+    applications start and stop first, then messages and member changes are delivered, and then timers fire in the order
+    of their creation. With asyncio, every handler, callback and condition can be a coroutine function.
+
+    In a network, a call that waits, such as ``send`` with ``min_replicas`` or with storage, suspends only the handler's
+    own application. Other handlers run in the meantime, so do not hold a lock that they need across a call.
 
     On the emulated engine, the clock stops while a handler runs, so a seed determines the whole run. A seed does not
     determine your own threads, the wall clock, randomness other than ``Application.random``, the iteration order of
-    sets, or anything on real sockets. A call that waits, such as ``send`` with ``min_replicas``, ``await_message`` or
-    ``advance``, moves the clock inside a handler and delays all other handlers.
+    sets, or anything on real sockets.
 
     Example:
         def greeter(app):
@@ -165,15 +192,17 @@ class EventLoop:
             await loop.run_until(lambda: len(inboxes["n1"]) == len(inboxes))
     """
 
-    def __init__(self, target: Network | Node) -> None:
+    def __init__(self, target: Network | Node, *, clock_skew: Seconds = 0) -> None:
         """Creates a loop without applications.
 
         Args:
-            target: A network, or a standalone node. For a node, network time is the real time since the loop was
-                created, a lost connection stops the application, and the reconnection starts it again.
+            target: A network, or a standalone node. For a node, a lost connection stops the application, and the
+                reconnection starts it again.
+            clock_skew: Maximum offset of each node's ``Application.time`` from the true time, in seconds and in either
+                direction. The offsets are drawn from the network's seed.
 
         Raises:
-            ValueError: The target is a node of a network.
+            ValueError: The target is a node of a network, or ``clock_skew`` is set for a standalone node.
             TypeError: The target is neither a network nor a node of this client.
         """
         if not isinstance(target, (Network, Node)):
@@ -181,17 +210,32 @@ class EventLoop:
         if isinstance(target, Node) and target._network_name is not None:
             advice = f"pass the network to EventLoop, and call start(application, {target.name!r})"
             raise ValueError(f"{target.name} is a node of a network: {advice}")
-        self._source = NetworkSource(target) if isinstance(target, Network) else NodeSource(target)
-        self._slots: dict[str, _Slot] = {}
-        self._timers: list[Timer] = []
-        self._new_timers: list[Timer] = []  # Created between runs. Their due times are still relative.
-        self._timer_order = itertools.count()
-        self._polled_time = 0
-        self._polled_at = monotonic_ns()
-        self._is_running = False
-        self._is_closed = False
+        if _nanoseconds("clock_skew", clock_skew) and isinstance(target, Node):
+            raise ValueError("clock_skew requires a network, because the offsets are drawn from its seed")
+        self._target, self._clock_skew = target, clock_skew
+        self._methods = _tunneled_methods(target) if isinstance(target, Network) else {}
+        self._source: NetworkSource | NodeSource | None = None
+        self._factories: list[tuple[Callable[[Application], object], dict[str, Any]]] = []
+        self._apps: dict[int, Application] = {}
+        self._starting_count = 0
+        self._suspended: dict[int, _Invocation] = {}
+        self._invocation: _Invocation | None = None
+        self._timers: dict[int, Timer] = {}
+        self._timer_ids = itertools.count(1)
+        self._new_timers: deque[pb.LoopTimer] = deque()
+        self._canceled_timers: deque[int] = deque()
+        self._batch: deque[pb.LoopEvent] = deque()
+        self._consumed_count = 0
+        self._network_id = self._seed_note = ""
+        self._node_change_count = 0
+        self._virtual_start: int | None = None
+        self._known_time, self._known_at = 0, 0
+        self._is_batch_stale = self._was_clock_read = False
+        self._is_running = self._is_waiting = self._is_closed = False
+        call_if_sync(self._open)
 
     async def __aenter__(self) -> EventLoop:
+        await self._open()
         return self
 
     async def __aexit__(
@@ -200,9 +244,12 @@ class EventLoop:
         await self.close()
 
     async def close(self) -> None:
-        """Releases the loop's resources. The nodes keep running, and the mappings from ``start`` keep their values."""
+        """Ends the loop and its waiting handlers. Nodes keep running, and mappings from ``start`` keep their values."""
         self._is_closed = True
-        await self._source.close()
+        if self._source is not None:
+            await self._source.close()
+        for task_id in list(self._suspended):
+            await self._abort(task_id)
 
     @overload  # asyncio only
     async def start(
@@ -215,9 +262,12 @@ class EventLoop:
     async def start(self, factory: Callable[[Application], Result[Instance]], *nodes: Nodes) -> Mapping[str, Instance]:
         """Starts an application on each selected node that is up, and again whenever one of the nodes restarts.
 
+        The loop runs until the factories have returned. In a handler, the applications start after that handler.
+
         Args:
             factory: A class or function that takes an ``Application`` and registers handlers and timers.
-            *nodes: Nodes, names or ranges such as ``"n3..n5"``. Defaults to all current nodes.
+            *nodes: Nodes, names, ranges such as ``"n3..n5"``, or patterns such as ``"worker*"``. Defaults to all nodes.
+                The default and patterns include the nodes that are added later.
 
         Returns:
             A read-only mapping from node names to the objects that ``factory`` returned. Whenever the loop runs, it
@@ -227,21 +277,22 @@ class EventLoop:
             PeersterError: HANDLER_FAILED if ``factory`` raises an exception; UNKNOWN_NODE; INVALID_STATE if a node
                 already has an application; code UNAVAILABLE if a standalone node is unreachable.
         """
-        await self._open()
-        available = await self._source.nodes()
-        names = _select(to.names(*nodes) if nodes else ["*"], list(available))
-        if taken := [name for name in names if name in self._slots]:
-            raise _invalid_state(f"{taken[0]} already has an application: select other nodes, or use another EventLoop")
+        is_in_handler = self._invocation is not None and current_handler.get() is self._invocation
+        if self._is_running and not is_in_handler:
+            raise invalid_state("the event loop is already running: call start from a handler, or between runs")
         instances: dict[str, Instance] = {}
-        self._slots.update({name: _Slot(available[name], factory, instances) for name in names})
-        with self._running():
-            await self._apply_lifecycle_events()
+        start = pb.StartApplications(factory_id=len(self._factories), nodes=to.nodes(*nodes or ["*"]))
+        await self._exchange(start=start)
+        self._factories.append((factory, instances))
+        self._is_batch_stale = True
+        if not is_in_handler:
+            await self.run_until(lambda: self._starting_count == 0)
         return MappingProxyType(instances)
 
     def call_later(self, delay: Seconds, callback: Callable[[], object]) -> Timer:
         """Like ``Application.call_later``, but independent of any node. Use it to schedule faults.
 
-        With asyncio, the delay of a timer that is created between runs starts when the loop next reads the clock.
+        A callback that waits delays no other timer. A timer that is created outside a handler wakes a running loop.
 
         Example:
             loop.call_later(5, lambda: network.kill("n2"))
@@ -253,10 +304,10 @@ class EventLoop:
         return self._schedule(_nanoseconds("interval", interval), callback, None, repeats=True)
 
     async def time(self) -> float:
-        """Returns the network time in seconds."""
-        await self._open()
-        self._set_time(await self._source.time())
-        return self._clock() / SECOND_NS
+        """Returns the Unix time in seconds, like ``Application.time`` but without skew."""
+        if not self._is_running:
+            await self._exchange()
+        return self._unix_time()
 
     async def run_for(self, duration: Seconds | None = None) -> None:
         """Runs the network and the applications.
@@ -265,8 +316,8 @@ class EventLoop:
             duration: Seconds of network time. By default, there is no limit.
 
         Raises:
-            PeersterError: HANDLER_FAILED if a handler or timer raises an exception, which becomes the error's cause;
-                INVALID_STATE if the loop is already running.
+            PeersterError: HANDLER_FAILED if a handler or timer raises an exception, which becomes the error's cause,
+                or if handlers keep virtual time from advancing; INVALID_STATE if the loop is already running.
         """
         await self._run(None, None if duration is None else _nanoseconds("duration", duration))
 
@@ -274,8 +325,8 @@ class EventLoop:
         """Runs the network and the applications until a condition is true. Also works without any application.
 
         Args:
-            condition: A function that is called at the start, after every handler, and at least every 100 ms of
-                network time.
+            condition: A function that is called at the start and after every handler, except while an application is
+                starting. If it reads the clock or the network, it is also called every 100 ms of network time.
             timeout: Maximum time to run, in seconds of network time, or None for no limit.
 
         Raises:
@@ -289,199 +340,229 @@ class EventLoop:
         limit = None if timeout is None else _nanoseconds("timeout", timeout)
         if await self._run(condition, limit) or limit is None:
             return
-        clock = "virtual" if self._source.is_virtual else "real"
-        message = f"the condition was still false after {limit / SECOND_NS:g} s of {clock} time{self._seed_note()}"
-        if explanation := await self._source.explain():
-            message += f": {explanation}"
+        clock = "real" if self._virtual_start is None else "virtual"
+        message = f"the condition was still false after {limit / SECOND_NS:g} s of {clock} time{self._seed_note}"
+        message += "".join(f"; {each.description} is waiting for a call" for each in [*self._suspended.values()][:3])
+        if isinstance(self._target, Network) and not (explanation := await self._target.explain()).converged:
+            message += f": {explanation.description}"
         raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
 
     async def _run(self, condition: Callable[[], object] | None, duration: int | None) -> bool:
         """Returns true as soon as the condition holds, or false after the duration."""
         if self._is_running:
-            raise _invalid_state("the event loop is already running: in a handler, use call_later instead of waiting")
-        with self._running():
-            await self.time()
-            end = inf if duration is None else self._clock() + duration
-            has_dispatched, has_ended = True, False
+            raise invalid_state("the event loop is already running: in a handler, use call_later instead of waiting")
+        self._is_running, has_ended = True, False
+        try:
+            await self._exchange(next=pb.NextEvents())
+            wait = pb.NextEvents(wait=True, has_condition=condition is not None)
+            if duration is not None:
+                wait.deadline.FromNanoseconds(self._known_time + duration)
             while True:
-                if condition is not None:
-                    if has_dispatched:
-                        await self._apply_lifecycle_events()
+                if condition is not None and (has_ended or self._are_instances_current()):
+                    self._was_clock_read = False
                     if await resolve(condition()):
                         return True
+                    wait.condition_read_clock = self._was_clock_read
                 if has_ended:
                     return False
-                limit = int(min(end, self._clock() + (_MAX_POLL_NS if condition is None else _CONDITION_INTERVAL_NS)))
-                has_dispatched = await self._step(limit)
-                has_ended = not has_dispatched and limit == end
+                if self._is_batch_stale or self._is_closed:
+                    await self._exchange(next=pb.NextEvents())
+                elif self._batch:
+                    await self._dispatch(self._batch[0])
+                else:
+                    self._is_waiting = True
+                    has_ended = (await self._exchange(next=wait)).deadline_reached
+                    self._is_waiting = False
+        finally:
+            self._wake()  # The server must stop the clock if the run was canceled.
+            self._is_running = self._is_waiting = False
 
-    async def _step(self, limit: int) -> bool:
-        """Dispatches the next event or timer. Returns false if there is none until the time ``limit``."""
-        timer = self._next_timer()
-        event = await self._poll(limit if timer is None else min(limit, timer._due))
-        if event is not None:
-            await self._dispatch(event)
-            return True
-        if timer is None or timer._due > limit:
-            return False
-        if timer is self._next_timer():  # Another task may have canceled the timer during the poll.
-            heapq.heappop(self._timers)
-            try:
-                await self._invoke("a timer", timer._app, timer._callback)
-                if timer._interval:
-                    # Read the clock, which the callback may have advanced. An always overdue timer blocks all messages.
-                    await self._apply_lifecycle_events()
-            finally:
-                if timer._interval:
-                    timer._due += (max(0, self._clock() - timer._due) // timer._interval + 1) * timer._interval
-                    heapq.heappush(self._timers, timer)
-        return True
+    def _are_instances_current(self) -> bool:
+        kind = self._batch[0].WhichOneof("payload") if self._batch else None
+        return not self._is_batch_stale and self._starting_count == 0 and kind not in ("started", "stopped")
 
-    def _next_timer(self) -> Timer | None:
-        """Returns the earliest timer that can fire, after removing the timers before it from the heap."""
-        while self._timers:
-            timer, app = self._timers[0], self._timers[0]._app
-            is_live = not timer._is_canceled and not (app and app._is_stopped)
-            if is_live and not (app and app._is_paused):
-                return timer
-            heapq.heappop(self._timers)
-            if is_live and app:
-                app._held_timers.append(timer)
-        return None
+    async def _dispatch(self, event: pb.LoopEvent) -> None:
+        """Runs at most one handler. The event stays in the batch until its last handler begins."""
+        kind, task_id, app = event.WhichOneof("payload") or "", event.task_id, self._apps.get(event.task_id)
+        subscription = None
+        if app is not None and kind in app._subscriptions:
+            app._remaining = app._remaining or [each for each in app._subscriptions[kind] if _selects(each, event)]
+            subscription = app._remaining.pop(0) if app._remaining else None
+        if not (app and subscription and app._remaining):
+            self._batch.popleft()
+            self._consumed_count += 1
+        if subscription is not None:
+            arguments: list[object] = [convert(_MODELS[kind], getattr(event, kind))] if kind in _MODELS else []
+            await self._invoke(task_id, subscription.description, partial(subscription.handler, *arguments))
+        elif timer := self._timers.get(event.timer_id):
+            if not timer._request.HasField("interval"):
+                self._timers.pop(event.timer_id, None)
+            await self._invoke(task_id, timer._request.handler, timer._callback)
+        elif kind == "resumed" and task_id in self._suspended:
+            await self._continue(self._suspended.pop(task_id), event.resumed)
+        elif kind == "started":
+            await self._start_instance(task_id, event.started)
+        elif kind == "stopped":
+            await self._abort(task_id)
+            self._discard_instance(task_id)
 
-    async def _apply_lifecycle_events(self) -> None:
-        while (event := await self._poll(PAST)) is not None:
-            await self._dispatch(event)
-
-    async def _dispatch(self, event: pb.ApplicationEvent) -> None:
-        slot = self._slots[event.node]
-        app = slot.app
-        if event.lifecycle == pb.APPLICATION_LIFECYCLE_STARTED:
-            await self._start_instance(slot, event.has_membership)
-        elif app is None:
-            return
-        elif event.lifecycle == pb.APPLICATION_LIFECYCLE_STOPPED:
-            app._is_stopped, slot.app = True, None
-            slot.instances.pop(app.name, None)
-        elif event.HasField("lifecycle"):
-            app._is_paused = event.lifecycle == pb.APPLICATION_LIFECYCLE_PAUSED
-            while app._held_timers:
-                heapq.heappush(self._timers, app._held_timers.pop())
-        elif event.HasField("message"):
-            await self._deliver("a message handler", app, app._message_handlers, convert(Message, event.message))
-        elif event.HasField("member_snapshot"):
-            snapshot = convert(MemberSnapshot, event.member_snapshot)
-            await self._deliver("a member handler", app, app._member_handlers, snapshot)
-        elif event.HasField("member_change"):
-            change = convert(MemberChange, event.member_change)
-            await self._deliver("a member handler", app, app._member_handlers, change)
-
-    async def _start_instance(self, slot: _Slot, has_membership: bool) -> None:
-        slot.start_count += 1
-        seed = self._source.seed
-        random = Random(None if seed is None else f"{seed}/{slot.node.name}/{slot.start_count}")
-        app = slot.app = Application(self, slot.node, random, has_membership)
+    async def _start_instance(self, task_id: int, started: pb.ApplicationStarted) -> None:
+        factory, instances = self._factories[started.factory_id]
+        node = self._target[started.node] if isinstance(self._target, Network) else self._target
+        app = self._apps[task_id] = Application(self, task_id, node, started)
 
         async def create() -> None:
-            slot.instances[app.name] = await resolve(slot.factory(app))
+            self._starting_count += 1
+            try:
+                instances[app.name] = await resolve(factory(app))
+            except BaseException:
+                self._discard_instance(task_id)
+                raise
+            finally:
+                self._starting_count -= 1
 
+        await self._invoke(task_id, _describe("start function", factory, app), create)
+
+    def _discard_instance(self, task_id: int) -> None:
+        if app := self._apps.pop(task_id, None):
+            self._factories[app._started.factory_id][1].pop(app.name, None)
+            for timer in list(self._timers.values()):
+                if timer._request.task_id == task_id:
+                    timer.cancel()
+
+    async def _abort(self, task_id: int) -> None:
+        if invocation := self._suspended.pop(task_id, None):
+            with suppress(Exception):  # A process that is killed reports no errors either.
+                await invocation.fiber.abort()
+
+    async def _invoke(self, task_id: int, description: str, function: Callable[[], object]) -> None:
+        await self._continue(_Invocation(self._methods, task_id, description, function), None)
+
+    async def _continue(self, invocation: _Invocation, result: pb.CallResult | None) -> None:
+        """Runs a handler until it returns or the server suspends it."""
+        self._invocation = invocation
         try:
-            await self._invoke("the start function", app, create)
+            while (call := await self._run_fiber(invocation, result)) is not None:
+                response = await self._exchange(call=call)
+                if not response.HasField("result"):
+                    self._suspended[invocation.task_id] = invocation
+                    return
+                result = response.result
         except BaseException:
-            app._is_stopped, slot.app = True, None
+            await invocation.fiber.abort()
             raise
+        finally:
+            self._invocation = None
 
-    async def _deliver(
-        self, what: str, app: Application, handlers: Sequence[Callable[..., object]], item: object
-    ) -> None:
-        for index, handler in enumerate(list(handlers)):
-            if index > 0:
-                await self._apply_lifecycle_events()
-            if not app._is_stopped:
-                await self._invoke(what, app, partial(handler, item))
-
-    async def _invoke(self, what: str, app: Application | None, function: Callable[[], object]) -> None:
-        started = self._clock() / SECOND_NS
+    async def _run_fiber(self, invocation: _Invocation, result: pb.CallResult | None) -> pb.HandlerCall | None:
         try:
-            await resolve(function())
+            return await invocation.fiber.run(result)
         except Exception as error:
-            where = f"{what} of {'the event loop' if app is None else app.name}"
-            failure = f"{where} failed at {started:.3f} s{self._seed_note()}: {type(error).__name__}: {error}"
-            if app is not None and isinstance(error, PeersterError) and not self._is_closed:
-                await self._source.check_connection()
-                await self._apply_lifecycle_events()
-                if app._is_stopped:  # The application crashed together with its node.
-                    return
-                if app._is_paused and app.name in self._slots[app.name].instances:
-                    warnings.warn(f"{failure}; the node was paused, so the rest of the call was skipped", stacklevel=1)
-                    return
-            raise PeersterError(grpc.StatusCode.ABORTED, failure, "HANDLER_FAILED") from error
+            where = f"{invocation.description} failed at {self._clock() / SECOND_NS:.3f} s{self._seed_note}"
+            if isinstance(error, PeersterError) and not self._is_closed:
+                await self._exchange(next=pb.NextEvents())
+                if pb.LoopEvent(task_id=invocation.task_id, stopped=True) in self._batch:
+                    return None  # The application has crashed together with its node.
+            raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
     def _schedule(self, delay: int, callback: Callable[[], object], app: Application | None, repeats: bool) -> Timer:
         if repeats and delay == 0:
             raise ValueError("invalid interval 0: must be positive")
-        if not callable(callback):
-            raise TypeError(f"invalid callback {callback!r}: must be a function, for example lambda: network.heal()")
-        timer = Timer(callback, app, delay if repeats else 0, next(self._timer_order))
-        if self._is_running:
-            timer._due = self._clock() + delay
-            heapq.heappush(self._timers, timer)
-        else:  # Other calls may have advanced the network since the last poll.
-            timer._due = delay
-            self._new_timers.append(timer)
-            call_if_sync(self.time)
+        description = _describe("timer", callback, app)
+        request = pb.LoopTimer(id=next(self._timer_ids), task_id=app._task_id if app else 0, handler=description)
+        request.due_time.FromNanoseconds(self._clock() + delay)
+        if repeats:
+            request.interval.FromNanoseconds(delay)
+        timer = Timer(self, request, callback)
+        if app is None or app._task_id in self._apps:
+            self._timers[request.id] = timer
+            self._new_timers.append(request)
+            self._wake()
         return timer
 
-    async def _open(self) -> None:
+    def _wake(self) -> None:
+        if self._is_waiting and self._source is not None:
+            self._source.interrupt()
+
+    async def _open(self) -> NetworkSource | NodeSource:
         if self._is_closed:
             raise client_closed("the event loop is closed")
-        await self._source.open()
+        if self._source is None:
+            target, is_network = self._target, isinstance(self._target, Network)
+            source = NetworkSource(target) if isinstance(target, Network) else NodeSource(target)
+            options = pb.OpenLoop(network=target.name if is_network else "", clock_skew=to.duration(self._clock_skew))
+            response = await source.exchange(pb.RunEventLoopRequest(open=options))
+            self._source, self._network_id = source, response.state.network_id
+            self._seed_note = f" (seed {response.opened.seed})" if is_network else ""
+            if response.opened.HasField("virtual_start_time"):
+                self._virtual_start = response.opened.virtual_start_time.ToNanoseconds()
+            self._observe(response.state)
+            state_listeners.add(WeakMethod(self._observe, state_listeners.discard))
+            for timer in self._new_timers:  # With asyncio, timers can be created before the clock is known.
+                timer.due_time.FromNanoseconds(timer.due_time.ToNanoseconds() + self._known_time)
+        return self._source
 
-    async def _poll(self, deadline: int) -> pb.ApplicationEvent | None:
-        await self._open()
-        now, event = await self._source.poll(self._slots.keys(), deadline)
-        self._set_time(max(now, deadline) if event is None else now)
-        return event
-
-    def _set_time(self, now: int) -> None:
-        self._polled_time, self._polled_at = max(self._polled_time, now), monotonic_ns()
+    async def _exchange(self, **action: Any) -> pb.RunEventLoopResponse:
+        """Sends an action together with everything that has happened since the previous request."""
+        source = await self._open()
+        request = pb.RunEventLoopRequest(consumed_event_count=self._consumed_count, **action)
+        self._consumed_count = 0
+        while self._canceled_timers:
+            request.canceled_timer_ids.append(self._canceled_timers.popleft())
         while self._new_timers:
-            timer = self._new_timers.pop()
-            timer._due += self._polled_time
-            heapq.heappush(self._timers, timer)
+            request.new_timers.append(self._new_timers.popleft())
+        response = await source.exchange(request)
+        if response.HasField("batch"):
+            self._batch, self._is_batch_stale = deque(response.batch.events), False
+            self._node_change_count = response.state.node_change_count
+        self._observe(response.state)
+        if response.HasField("livelock"):
+            raise _handler_failed(response.livelock)
+        if response.HasField("error"):
+            with translate_errors():
+                raise to_rpc_error(response.error)
+        return response
+
+    def _observe(self, state: pb.NetworkState) -> None:
+        if state.network_id == self._network_id:
+            self._known_time, self._known_at = max(self._known_time, state.time.ToNanoseconds()), monotonic_ns()
+            self._is_batch_stale |= state.node_change_count > self._node_change_count
 
     def _clock(self) -> int:
-        return self._polled_time + (0 if self._source.is_virtual else monotonic_ns() - self._polled_at)
+        is_real = self._source is not None and self._virtual_start is None
+        return self._known_time + (monotonic_ns() - self._known_at if is_real else 0)
 
-    def _seed_note(self) -> str:
-        return "" if self._source.seed is None else f" (seed {self._source.seed})"
-
-    @contextmanager
-    def _running(self) -> Iterator[None]:
-        was_running, self._is_running = self._is_running, True
-        try:
-            yield
-        finally:
-            self._is_running = was_running
+    def _unix_time(self) -> float:
+        self._was_clock_read = True
+        return time.time() if self._virtual_start is None else (self._virtual_start + self._known_time) / SECOND_NS
 
 
-def _select(patterns: Sequence[str], names: Sequence[str]) -> list[str]:
-    """Returns the names that match any of the patterns, in their original order."""
-    if not patterns:
-        raise ValueError("no nodes are selected: pass at least one node, or omit the argument to select all nodes")
-    selected: set[str] = set()
-    for pattern in patterns:
-        first, _, last = pattern.partition("..")
-        if pattern in names:
-            matches: Sequence[str] = [pattern]
-        elif first in names and last in names:
-            matches = names[names.index(first) : names.index(last) + 1]
-        else:
-            matches = [name for name in names if fnmatchcase(name, pattern)]
-        if not matches:
-            raise PeersterError(grpc.StatusCode.NOT_FOUND, f'no node matches "{pattern}"', "UNKNOWN_NODE")
-        selected.update(matches)
-    return [name for name in names if name in selected]
+def _tunneled_methods(network: Network) -> dict[object, Any]:
+    """Returns the descriptors of the methods that a handler calls over the stream, by the network's method stubs."""
+    nodes = node_pb2.DESCRIPTOR.services_by_name["NodeService"]
+    networks = pb.DESCRIPTOR.services_by_name["NetworkService"]
+    template = network._node_template
+    return {
+        getattr(stub, method.name): method
+        for stub, service in ((template.rpc, nodes), (template._network_rpc, networks), (network.rpc, networks))
+        for method in service.methods
+        if not method.server_streaming or method.name in ("DownloadFile", "SearchFiles")
+    }
+
+
+def _selects(subscription: _Subscription, event: pb.LoopEvent) -> bool:
+    return subscription.topic in (None, event.message.topic) or event.message.HasField("gap")
+
+
+def _describe(role: str, function: Any, app: Application | None) -> str:
+    """Names a handler for error messages. Raises TypeError if it is not callable."""
+    if not callable(function):
+        raise TypeError(f"invalid {role} {function!r}: must be a function, for example lambda: network.heal()")
+    function = getattr(function, "func", function)  # Unwraps functools.partial.
+    name = getattr(function, "__qualname__", type(function).__name__).rpartition("<locals>.")[2]
+    if name == "<lambda>":
+        name = f"on line {function.__code__.co_firstlineno}"
+    return f"the {role} {name} of {'the event loop' if app is None else app.name}"
 
 
 def _nanoseconds(label: str, duration: Seconds) -> int:
@@ -491,5 +572,5 @@ def _nanoseconds(label: str, duration: Seconds) -> int:
     return round(seconds * SECOND_NS)
 
 
-def _invalid_state(message: str) -> PeersterError:
-    return PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
+def _handler_failed(message: str) -> PeersterError:
+    return PeersterError(grpc.StatusCode.ABORTED, message, "HANDLER_FAILED")

@@ -42,6 +42,7 @@ class Search(AsyncIterator[SearchMatch]):
         if response.WhichOneof("event") == "found":
             return convert(SearchMatch, response.found)
         self.ended = convert(SearchEnded, response.ended)
+        await self._responses.finish()
         raise StopAsyncIteration
 
     async def cancel(self) -> None:

@@ -6,7 +6,9 @@ import inspect
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import FIRST_COMPLETED, Future, wait
+from concurrent.futures import FIRST_COMPLETED, wait
+from concurrent.futures import Future as Future
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Protocol, TypeAlias, TypeVar
 
 import grpc
@@ -29,6 +31,7 @@ network_stub = NetworkServiceStub
 Channel = grpc.Channel
 sleep = time.sleep
 
+In = TypeVar("In")
 Out = TypeVar("Out")
 Out_co = TypeVar("Out_co", covariant=True)
 
@@ -74,9 +77,17 @@ def unary_result(result: Out) -> Out:
     return result
 
 
+def call_with_deadline(
+    method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
+) -> tuple[Out, Any]:
+    """Makes a unary call, and returns its response and its trailers."""
+    response, completed = method.with_call(request, timeout=timeout, metadata=metadata)
+    return response, completed.trailing_metadata()
+
+
 def call_without_deadline(
     method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
-) -> Out:
+) -> tuple[Out, Any]:
     """Makes a unary call that has no gRPC deadline. Cancels it and raises TimeoutError after ``timeout`` seconds."""
     pending = method.future(request, metadata=metadata)
     done = threading.Event()
@@ -84,7 +95,7 @@ def call_without_deadline(
     try:
         if not done.wait(timeout):
             raise TimeoutError
-        return pending.result()
+        return pending.result(), pending.trailing_metadata()
     finally:
         pending.cancel()
 
@@ -95,6 +106,8 @@ class ResponseStream(Protocol[Out_co]):
     def __iter__(self) -> Iterator[Out_co]: ...
 
     def cancel(self) -> object: ...
+
+    def trailing_metadata(self) -> Any: ...
 
 
 class StreamReader(Generic[Out]):
@@ -121,9 +134,26 @@ class StreamReader(Generic[Out]):
         return pending.result()
 
 
-def wait_for_any(readers: Iterable[StreamReader[Any]], timeout: float | None) -> None:
-    """Waits until a reader has a response or an error, or for ``timeout`` seconds."""
-    wait([reader.start() for reader in readers], timeout, FIRST_COMPLETED)
+class DuplexStream(Generic[In, Out]):
+    """A bidirectional call."""
+
+    def __init__(self, method: grpc.StreamStreamMultiCallable[In, Out], metadata: Any) -> None:
+        self._requests: SimpleQueue[In | None] = SimpleQueue()
+        self._responses = method(iter(self._requests.get, None), metadata=metadata)
+        self._responses.add_callback(lambda: self.write(None))  # Ends gRPC's thread for the requests.
+
+    def write(self, request: In | None) -> None:
+        """Sends a request without blocking. None ends the requests."""
+        self._requests.put(request)
+
+    def read(self) -> Out | None:
+        """Returns the next response, or None at the end of the call."""
+        return next(iter(self._responses), None)
+
+
+def wait_for_any(futures: Iterable[Future[Any]], timeout: float | None) -> None:
+    """Waits until one of the futures is done, or for ``timeout`` seconds."""
+    wait(futures, timeout, FIRST_COMPLETED)
 
 
 def _in_background(function: Callable[[], Out]) -> Future[Out]:

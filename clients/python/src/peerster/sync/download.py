@@ -39,6 +39,7 @@ class Download(Iterator[DownloadProgress]):
         if response.WhichOneof("event") == "progress":
             return convert(DownloadProgress, response.progress)
         self.file = convert(File, response.file)
+        self._responses.finish()
         raise StopIteration
 
     def result(self) -> File:

@@ -43,6 +43,7 @@ class Search(Iterator[SearchMatch]):
         if response.WhichOneof("event") == "found":
             return convert(SearchMatch, response.found)
         self.ended = convert(SearchEnded, response.ended)
+        self._responses.finish()
         raise StopIteration
 
     def cancel(self) -> None:

@@ -332,42 +332,6 @@ OBSTACLE_KIND_IN_FLIGHT: ObstacleKind.ValueType  # 8
 """The rumor is still propagating and has not reached any of the node's neighbors."""
 global___ObstacleKind = ObstacleKind
 
-class _ApplicationLifecycle:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
-
-class _ApplicationLifecycleEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_ApplicationLifecycle.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
-    APPLICATION_LIFECYCLE_UNSPECIFIED: _ApplicationLifecycle.ValueType  # 0
-    """Default value. Indicates that the field is not set."""
-    APPLICATION_LIFECYCLE_STARTED: _ApplicationLifecycle.ValueType  # 1
-    """The node is up, and a new instance of the application must start."""
-    APPLICATION_LIFECYCLE_STOPPED: _ApplicationLifecycle.ValueType  # 2
-    """The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
-    has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
-    """
-    APPLICATION_LIFECYCLE_PAUSED: _ApplicationLifecycle.ValueType  # 3
-    """The node is paused. The application receives no messages or member changes, and must not run its timers."""
-    APPLICATION_LIFECYCLE_RESUMED: _ApplicationLifecycle.ValueType  # 4
-    """The node is no longer paused."""
-
-class ApplicationLifecycle(_ApplicationLifecycle, metaclass=_ApplicationLifecycleEnumTypeWrapper):
-    """A change in the state of an application, which follows the state of its node."""
-
-APPLICATION_LIFECYCLE_UNSPECIFIED: ApplicationLifecycle.ValueType  # 0
-"""Default value. Indicates that the field is not set."""
-APPLICATION_LIFECYCLE_STARTED: ApplicationLifecycle.ValueType  # 1
-"""The node is up, and a new instance of the application must start."""
-APPLICATION_LIFECYCLE_STOPPED: ApplicationLifecycle.ValueType  # 2
-"""The node was killed, shut down or removed. Events that the application has not received are discarded. If the node
-has already restarted, APPLICATION_LIFECYCLE_STARTED follows.
-"""
-APPLICATION_LIFECYCLE_PAUSED: ApplicationLifecycle.ValueType  # 3
-"""The node is paused. The application receives no messages or member changes, and must not run its timers."""
-APPLICATION_LIFECYCLE_RESUMED: ApplicationLifecycle.ValueType  # 4
-"""The node is no longer paused."""
-global___ApplicationLifecycle = ApplicationLifecycle
-
 class _DeliveryStatus:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -2772,107 +2736,465 @@ class RunUntilResponse(google.protobuf.message.Message):
 global___RunUntilResponse = RunUntilResponse
 
 @typing.final
-class PollEventLoopRequest(google.protobuf.message.Message):
-    """Request message for NetworkService.PollEventLoop."""
+class RunEventLoopRequest(google.protobuf.message.Message):
+    """Request message for NetworkService.RunEventLoop."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    CONSUMED_EVENT_COUNT_FIELD_NUMBER: builtins.int
+    NEW_TIMERS_FIELD_NUMBER: builtins.int
+    CANCELED_TIMER_IDS_FIELD_NUMBER: builtins.int
+    OPEN_FIELD_NUMBER: builtins.int
+    START_FIELD_NUMBER: builtins.int
+    NEXT_FIELD_NUMBER: builtins.int
+    CALL_FIELD_NUMBER: builtins.int
+    INTERRUPT_FIELD_NUMBER: builtins.int
+    consumed_event_count: builtins.int
+    """Optional. The number of events that the client has taken from the front of its batch since its previous request.
+    The server offers all other events again, so a client can discard its batch at any time.
+    """
+    interrupt: builtins.bool
+    """Makes the pending `next` request respond without waiting any longer. If none is pending, the next one is affected.
+    This is the only action that takes effect before the previous response is sent. All other fields must be unset.
+    """
+    @property
+    def new_timers(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___LoopTimer]:
+        """Optional. The timers that were created since the previous request."""
+
+    @property
+    def canceled_timer_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+        """Optional. The timers that were canceled since the previous request. The client must ignore any further event for
+        these timers.
+        """
+
+    @property
+    def open(self) -> global___OpenLoop:
+        """Creates the loop. Required in the first request, and invalid in all others."""
+
+    @property
+    def start(self) -> global___StartApplications:
+        """Selects nodes to run an application on."""
+
+    @property
+    def next(self) -> global___NextEvents:
+        """Requests a new batch of events."""
+
+    @property
+    def call(self) -> global___HandlerCall:
+        """Makes an API call on behalf of the running handler."""
+
+    def __init__(
+        self,
+        *,
+        consumed_event_count: builtins.int = ...,
+        new_timers: collections.abc.Iterable[global___LoopTimer] | None = ...,
+        canceled_timer_ids: collections.abc.Iterable[builtins.int] | None = ...,
+        open: global___OpenLoop | None = ...,
+        start: global___StartApplications | None = ...,
+        next: global___NextEvents | None = ...,
+        call: global___HandlerCall | None = ...,
+        interrupt: builtins.bool = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["action", b"action", "call", b"call", "interrupt", b"interrupt", "next", b"next", "open", b"open", "start", b"start"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["action", b"action", "call", b"call", "canceled_timer_ids", b"canceled_timer_ids", "consumed_event_count", b"consumed_event_count", "interrupt", b"interrupt", "new_timers", b"new_timers", "next", b"next", "open", b"open", "start", b"start"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["action", b"action"]) -> typing.Literal["open", "start", "next", "call", "interrupt"] | None: ...
+
+global___RunEventLoopRequest = RunEventLoopRequest
+
+@typing.final
+class OpenLoop(google.protobuf.message.Message):
+    """The options of an event loop."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NETWORK_FIELD_NUMBER: builtins.int
-    LOOP_ID_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    DEADLINE_FIELD_NUMBER: builtins.int
-    EVENT_COUNT_FIELD_NUMBER: builtins.int
+    CLOCK_SKEW_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    loop_id: builtins.str
-    """Optional. The `loop_id` of the previous response. If empty, the server creates a loop, which stores the position of
-    each application in its node's messages and member changes. A network keeps the 64 most recently polled loops.
-    """
-    event_count: builtins.int
-    """Optional. The number of events that the client has received from this loop. If the previous response was lost, for
-    example because the call was canceled, the server returns its event again.
-    """
     @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """Optional. The names of all nodes that run an application. A node that was not in the previous request produces a
-        `started` event as soon as it is up. If the list is empty, the server deletes the loop, and the call only waits for
-        the deadline.
-        """
-
-    @property
-    def deadline(self) -> google.protobuf.duration_pb2.Duration:
-        """Required. The network time at which the call returns without an event. Events that are ready at exactly this time
-        are still returned. If the deadline is in the past, the call returns immediately, and the only events that it can
-        return are lifecycle events. A steady flow of messages therefore cannot delay the client's timers. A negative
-        deadline is always in the past.
-
-        In real time, a deadline can pass while the request is in transit. Each node can therefore still return one message
-        or member change for each deadline that is in the past but not negative.
+    def clock_skew(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
+        is drawn from the seed, and stays the same when the node restarts.
         """
 
     def __init__(
         self,
         *,
         network: builtins.str = ...,
-        loop_id: builtins.str = ...,
-        nodes: collections.abc.Iterable[builtins.str] | None = ...,
-        deadline: google.protobuf.duration_pb2.Duration | None = ...,
-        event_count: builtins.int = ...,
+        clock_skew: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["deadline", b"deadline"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["deadline", b"deadline", "event_count", b"event_count", "loop_id", b"loop_id", "network", b"network", "nodes", b"nodes"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["clock_skew", b"clock_skew"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["clock_skew", b"clock_skew", "network", b"network"]) -> None: ...
 
-global___PollEventLoopRequest = PollEventLoopRequest
+global___OpenLoop = OpenLoop
 
 @typing.final
-class PollEventLoopResponse(google.protobuf.message.Message):
-    """Response message for NetworkService.PollEventLoop."""
+class StartApplications(google.protobuf.message.Message):
+    """The nodes that run one application. Each node produces a `started` event whenever it comes up."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    LOOP_ID_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    EVENT_FIELD_NUMBER: builtins.int
-    loop_id: builtins.str
-    """The value to pass as `loop_id` in the next request. Empty if the request listed no nodes."""
+    FACTORY_ID_FIELD_NUMBER: builtins.int
+    NODES_FIELD_NUMBER: builtins.int
+    factory_id: builtins.int
+    """Required. The client's ID for the function that creates the application."""
     @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
-        """The network time when the call returned."""
-
-    @property
-    def event(self) -> global___ApplicationEvent:
-        """The next event. Unset if the deadline was reached first."""
+    def nodes(self) -> global___NodeSelection:
+        """Required. The nodes, which must not run an application of this loop yet. `all` and glob patterns also select nodes
+        that are added later.
+        """
 
     def __init__(
         self,
         *,
-        loop_id: builtins.str = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        event: global___ApplicationEvent | None = ...,
+        factory_id: builtins.int = ...,
+        nodes: global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "loop_id", b"loop_id", "time", b"time"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["factory_id", b"factory_id", "nodes", b"nodes"]) -> None: ...
 
-global___PollEventLoopResponse = PollEventLoopResponse
+global___StartApplications = StartApplications
 
 @typing.final
-class ApplicationEvent(google.protobuf.message.Message):
-    """An event for the application that runs on a node."""
+class NextEvents(google.protobuf.message.Message):
+    """A request for a batch of events."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
+    WAIT_FIELD_NUMBER: builtins.int
+    DEADLINE_FIELD_NUMBER: builtins.int
+    HAS_CONDITION_FIELD_NUMBER: builtins.int
+    CONDITION_READ_CLOCK_FIELD_NUMBER: builtins.int
+    wait: builtins.bool
+    """Optional. If true, the network runs until an event is ready. If false, the batch contains only starts, stops and the
+    rest of the current round. A run begins with such a request, so that it checks its condition before time passes.
+    """
+    has_condition: builtins.bool
+    """Optional. True if the run has a condition. The server then waits at most 100 ms if the condition can change without
+    an event: in real time, if `condition_read_clock` is set, or if the network has received another API call since the
+    previous response.
+    """
+    condition_read_clock: builtins.bool
+    """Optional. True if the latest evaluation of the condition has read the clock."""
+    @property
+    def deadline(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The network time at which the run ends. Events at exactly this time still belong to the run."""
+
+    def __init__(
+        self,
+        *,
+        wait: builtins.bool = ...,
+        deadline: google.protobuf.duration_pb2.Duration | None = ...,
+        has_condition: builtins.bool = ...,
+        condition_read_clock: builtins.bool = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["deadline", b"deadline"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["condition_read_clock", b"condition_read_clock", "deadline", b"deadline", "has_condition", b"has_condition", "wait", b"wait"]) -> None: ...
+
+global___NextEvents = NextEvents
+
+@typing.final
+class LoopTimer(google.protobuf.message.Message):
+    """A timer of an event loop."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ID_FIELD_NUMBER: builtins.int
+    TASK_ID_FIELD_NUMBER: builtins.int
+    DUE_TIME_FIELD_NUMBER: builtins.int
+    INTERVAL_FIELD_NUMBER: builtins.int
+    HANDLER_FIELD_NUMBER: builtins.int
+    id: builtins.int
+    """Required. The client's ID for the timer. Timers that are due at the same time fire in ascending order of their IDs."""
+    task_id: builtins.int
+    """Optional. The application that owns the timer. If 0, the timer is a task of its own."""
+    handler: builtins.str
+    """Optional. A description of the timer's callback for error messages, such as "the timer tick of n1"."""
+    @property
+    def due_time(self) -> google.protobuf.duration_pb2.Duration:
+        """Required. The network time of the first event."""
+
+    @property
+    def interval(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The interval of a periodic timer. Missed events are combined into one event."""
+
+    def __init__(
+        self,
+        *,
+        id: builtins.int = ...,
+        task_id: builtins.int = ...,
+        due_time: google.protobuf.duration_pb2.Duration | None = ...,
+        interval: google.protobuf.duration_pb2.Duration | None = ...,
+        handler: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["due_time", b"due_time", "interval", b"interval"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["due_time", b"due_time", "handler", b"handler", "id", b"id", "interval", b"interval", "task_id", b"task_id"]) -> None: ...
+
+global___LoopTimer = LoopTimer
+
+@typing.final
+class HandlerCall(google.protobuf.message.Message):
+    """An API call that a handler makes to the loop's network or to one of its nodes."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TASK_ID_FIELD_NUMBER: builtins.int
+    METHOD_FIELD_NUMBER: builtins.int
     NODE_FIELD_NUMBER: builtins.int
-    LIFECYCLE_FIELD_NUMBER: builtins.int
+    REQUEST_FIELD_NUMBER: builtins.int
+    TIMEOUT_FIELD_NUMBER: builtins.int
+    HANDLER_FIELD_NUMBER: builtins.int
+    task_id: builtins.int
+    """Required. The task of the event that is being handled."""
+    method: builtins.str
+    """Required. The path of a unary method, DownloadFile or SearchFiles, such as "/peerster.v1.NodeService/SendMessage"."""
+    node: builtins.str
+    """The value of the `peerster-node` metadata. Required for NodeService methods."""
+    request: builtins.bytes
+    """Optional. The encoded request message."""
+    handler: builtins.str
+    """Optional. A description of the handler for error messages, such as "the message handler receive of n1"."""
+    @property
+    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The network time that may pass until the call fails with DEADLINE_EXCEEDED."""
+
+    def __init__(
+        self,
+        *,
+        task_id: builtins.int = ...,
+        method: builtins.str = ...,
+        node: builtins.str = ...,
+        request: builtins.bytes = ...,
+        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        handler: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["handler", b"handler", "method", b"method", "node", b"node", "request", b"request", "task_id", b"task_id", "timeout", b"timeout"]) -> None: ...
+
+global___HandlerCall = HandlerCall
+
+@typing.final
+class RunEventLoopResponse(google.protobuf.message.Message):
+    """Response message for NetworkService.RunEventLoop."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    STATE_FIELD_NUMBER: builtins.int
+    BATCH_FIELD_NUMBER: builtins.int
+    OPENED_FIELD_NUMBER: builtins.int
+    RESULT_FIELD_NUMBER: builtins.int
+    DEADLINE_REACHED_FIELD_NUMBER: builtins.int
+    LIVELOCK_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
+    deadline_reached: builtins.bool
+    """The run has reached its deadline, and the batch is empty."""
+    livelock: builtins.str
+    """The handlers keep producing events while virtual time stands still. The value is an error message that names the
+    most active handler.
+    """
+    @property
+    def state(self) -> global___NetworkState:
+        """The state of the network when the response was sent."""
+
+    @property
+    def batch(self) -> global___LoopEventBatch:
+        """If set, these events replace the client's batch. Always set for a `next` request that succeeds. Set for a `call`
+        request if the task is suspended or the state of a node has changed.
+        """
+
+    @property
+    def opened(self) -> global___LoopOpened:
+        """The loop was created."""
+
+    @property
+    def result(self) -> global___CallResult:
+        """The call has completed, and the handler continues."""
+
+    @property
+    def error(self) -> global___CallError:
+        """The action has failed. The reason is UNKNOWN_NODE or INVALID_STATE for `start`, and RESUME_TOKEN_EXPIRED for
+        `next` if a node has discarded a message that its application has not received.
+        """
+
+    def __init__(
+        self,
+        *,
+        state: global___NetworkState | None = ...,
+        batch: global___LoopEventBatch | None = ...,
+        opened: global___LoopOpened | None = ...,
+        result: global___CallResult | None = ...,
+        deadline_reached: builtins.bool = ...,
+        livelock: builtins.str = ...,
+        error: global___CallError | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["outcome", b"outcome"]) -> typing.Literal["opened", "result", "deadline_reached", "livelock", "error"] | None: ...
+
+global___RunEventLoopResponse = RunEventLoopResponse
+
+@typing.final
+class NetworkState(google.protobuf.message.Message):
+    """The state that a client needs to keep the clock and the batch of an event loop current.
+
+    While a network has an event loop, every call that can change this state also returns it in the trailer
+    `peerster-network-state-bin`.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NETWORK_ID_FIELD_NUMBER: builtins.int
+    TIME_FIELD_NUMBER: builtins.int
+    NODE_CHANGE_COUNT_FIELD_NUMBER: builtins.int
+    network_id: builtins.str
+    """An identifier that is unique across all networks and servers."""
+    node_change_count: builtins.int
+    """A counter that increases whenever a node is added or changes its state. If a trailer reports a higher count than the
+    latest batch did, the client must request a new batch.
+    """
+    @property
+    def time(self) -> google.protobuf.duration_pb2.Duration:
+        """The network time."""
+
+    def __init__(
+        self,
+        *,
+        network_id: builtins.str = ...,
+        time: google.protobuf.duration_pb2.Duration | None = ...,
+        node_change_count: builtins.int = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["network_id", b"network_id", "node_change_count", b"node_change_count", "time", b"time"]) -> None: ...
+
+global___NetworkState = NetworkState
+
+@typing.final
+class LoopOpened(google.protobuf.message.Message):
+    """The properties of an event loop's network."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SEED_FIELD_NUMBER: builtins.int
+    VIRTUAL_START_TIME_FIELD_NUMBER: builtins.int
+    seed: builtins.int
+    """The seed of the network."""
+    @property
+    def virtual_start_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock."""
+
+    def __init__(
+        self,
+        *,
+        seed: builtins.int = ...,
+        virtual_start_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["virtual_start_time", b"virtual_start_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["seed", b"seed", "virtual_start_time", b"virtual_start_time"]) -> None: ...
+
+global___LoopOpened = LoopOpened
+
+@typing.final
+class CallResult(google.protobuf.message.Message):
+    """The result of a HandlerCall."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RESPONSES_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
+    @property
+    def responses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
+        """The encoded response messages. A unary call that succeeds has exactly one."""
+
+    @property
+    def error(self) -> global___CallError:
+        """The error with which the call ended, if any."""
+
+    def __init__(
+        self,
+        *,
+        responses: collections.abc.Iterable[builtins.bytes] | None = ...,
+        error: global___CallError | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["error", b"error"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["error", b"error", "responses", b"responses"]) -> None: ...
+
+global___CallResult = CallResult
+
+@typing.final
+class CallError(google.protobuf.message.Message):
+    """The status of a failed operation, as gRPC would report it."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    CODE_FIELD_NUMBER: builtins.int
+    MESSAGE_FIELD_NUMBER: builtins.int
+    DETAILS_FIELD_NUMBER: builtins.int
+    code: builtins.int
+    """The gRPC status code."""
+    message: builtins.str
+    """The error message."""
+    details: builtins.bytes
+    """The value of the trailer `grpc-status-details-bin`, which is an encoded google.rpc.Status. Can be empty."""
+    def __init__(
+        self,
+        *,
+        code: builtins.int = ...,
+        message: builtins.str = ...,
+        details: builtins.bytes = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["code", b"code", "details", b"details", "message", b"message"]) -> None: ...
+
+global___CallError = CallError
+
+@typing.final
+class LoopEventBatch(google.protobuf.message.Message):
+    """The next events of an event loop."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    EVENTS_FIELD_NUMBER: builtins.int
+    @property
+    def events(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___LoopEvent]:
+        """The events, in the order in which the client must handle them. Starts and stops come first."""
+
+    def __init__(
+        self,
+        *,
+        events: collections.abc.Iterable[global___LoopEvent] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["events", b"events"]) -> None: ...
+
+global___LoopEventBatch = LoopEventBatch
+
+@typing.final
+class LoopEvent(google.protobuf.message.Message):
+    """An event for a task. A task is one instance of an application, or a timer that belongs to no application."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TASK_ID_FIELD_NUMBER: builtins.int
+    STARTED_FIELD_NUMBER: builtins.int
+    STOPPED_FIELD_NUMBER: builtins.int
+    RESUMED_FIELD_NUMBER: builtins.int
+    TIMER_ID_FIELD_NUMBER: builtins.int
     MESSAGE_FIELD_NUMBER: builtins.int
     MEMBER_SNAPSHOT_FIELD_NUMBER: builtins.int
     MEMBER_CHANGE_FIELD_NUMBER: builtins.int
-    HAS_MEMBERSHIP_FIELD_NUMBER: builtins.int
-    node: builtins.str
-    """The name of the node."""
-    lifecycle: global___ApplicationLifecycle.ValueType
-    """The application must start, stop, pause or resume."""
-    has_membership: builtins.bool
-    """True if the node runs with membership. Set only with APPLICATION_LIFECYCLE_STARTED."""
+    CAUGHT_UP_FIELD_NUMBER: builtins.int
+    task_id: builtins.int
+    """The server's ID for the task. The client must ignore the events of applications that it does not run."""
+    stopped: builtins.bool
+    """The node was killed, shut down or removed. The task's timers, events and pending call are discarded."""
+    timer_id: builtins.int
+    """The timer with this ID is due."""
+    @property
+    def started(self) -> global___ApplicationStarted:
+        """A node is up, and a new instance of its application must start."""
+
+    @property
+    def resumed(self) -> global___CallResult:
+        """The call that suspended the task has completed, and the handler continues."""
+
     @property
     def message(self) -> peerster.v1.node_pb2.NodeMessage:
         """The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
@@ -2887,21 +3209,66 @@ class ApplicationEvent(google.protobuf.message.Message):
     def member_change(self) -> peerster.v1.node_pb2.MemberChange:
         """A change to one member since the previous snapshot or change."""
 
+    @property
+    def caught_up(self) -> peerster.v1.node_pb2.CaughtUp:
+        """The application has received the node's log, including what the node was missing from its reachable neighbors.
+        Sent once after each start.
+        """
+
+    def __init__(
+        self,
+        *,
+        task_id: builtins.int = ...,
+        started: global___ApplicationStarted | None = ...,
+        stopped: builtins.bool = ...,
+        resumed: global___CallResult | None = ...,
+        timer_id: builtins.int = ...,
+        message: peerster.v1.node_pb2.NodeMessage | None = ...,
+        member_snapshot: peerster.v1.node_pb2.MemberSnapshot | None = ...,
+        member_change: peerster.v1.node_pb2.MemberChange | None = ...,
+        caught_up: peerster.v1.node_pb2.CaughtUp | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["caught_up", b"caught_up", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload", "resumed", b"resumed", "started", b"started", "stopped", b"stopped", "timer_id", b"timer_id"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["caught_up", b"caught_up", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload", "resumed", b"resumed", "started", b"started", "stopped", b"stopped", "task_id", b"task_id", "timer_id", b"timer_id"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["started", "stopped", "resumed", "timer_id", "message", "member_snapshot", "member_change", "caught_up"] | None: ...
+
+global___LoopEvent = LoopEvent
+
+@typing.final
+class ApplicationStarted(google.protobuf.message.Message):
+    """The properties of a new instance of an application."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: builtins.int
+    FACTORY_ID_FIELD_NUMBER: builtins.int
+    HAS_MEMBERSHIP_FIELD_NUMBER: builtins.int
+    RANDOM_SEED_FIELD_NUMBER: builtins.int
+    CLOCK_OFFSET_MICROS_FIELD_NUMBER: builtins.int
+    node: builtins.str
+    """The name of the node."""
+    factory_id: builtins.int
+    """The `factory_id` of the StartApplications action that selected the node."""
+    has_membership: builtins.bool
+    """True if the node runs with membership."""
+    random_seed: builtins.str
+    """The seed for the instance's random number generator. It consists of the network's seed, the node's name and the
+    number of starts.
+    """
+    clock_offset_micros: builtins.int
+    """The amount by which the instance's clock is ahead of the true time, in microseconds. Negative if it is behind."""
     def __init__(
         self,
         *,
         node: builtins.str = ...,
-        lifecycle: global___ApplicationLifecycle.ValueType = ...,
-        message: peerster.v1.node_pb2.NodeMessage | None = ...,
-        member_snapshot: peerster.v1.node_pb2.MemberSnapshot | None = ...,
-        member_change: peerster.v1.node_pb2.MemberChange | None = ...,
+        factory_id: builtins.int = ...,
         has_membership: builtins.bool = ...,
+        random_seed: builtins.str = ...,
+        clock_offset_micros: builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["lifecycle", b"lifecycle", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["has_membership", b"has_membership", "lifecycle", b"lifecycle", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "node", b"node", "payload", b"payload"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["lifecycle", "message", "member_snapshot", "member_change"] | None: ...
+    def ClearField(self, field_name: typing.Literal["clock_offset_micros", b"clock_offset_micros", "factory_id", b"factory_id", "has_membership", b"has_membership", "node", b"node", "random_seed", b"random_seed"]) -> None: ...
 
-global___ApplicationEvent = ApplicationEvent
+global___ApplicationStarted = ApplicationStarted
 
 @typing.final
 class SetSpeedRequest(google.protobuf.message.Message):

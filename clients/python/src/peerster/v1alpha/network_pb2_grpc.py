@@ -135,10 +135,10 @@ class NetworkServiceStub(object):
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilResponse.FromString,
                 _registered_method=True)
-        self.PollEventLoop = channel.unary_unary(
-                '/peerster.v1alpha.NetworkService/PollEventLoop',
-                request_serializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopResponse.FromString,
+        self.RunEventLoop = channel.stream_stream(
+                '/peerster.v1alpha.NetworkService/RunEventLoop',
+                request_serializer=peerster_dot_v1alpha_dot_network__pb2.RunEventLoopRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunEventLoopResponse.FromString,
                 _registered_method=True)
         self.SetSpeed = channel.unary_unary(
                 '/peerster.v1alpha.NetworkService/SetSpeed',
@@ -422,20 +422,21 @@ class NetworkServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def PollEventLoop(self, request, context):
-        """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-        event loops of the client libraries are built on this method.
+    def RunEventLoop(self, request_iterator, context):
+        """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+        this method, and a loop exists as long as its stream.
 
-        Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-        it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-        The nodes then take turns in the order in which they were added to the network.
+        The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+        time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+        task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+        on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+
+        Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+        and the stream stays open.
 
         Errors:
 
-        - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-        - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-        - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -676,10 +677,10 @@ def add_NetworkServiceServicer_to_server(servicer, server):
                     request_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilRequest.FromString,
                     response_serializer=peerster_dot_v1alpha_dot_network__pb2.RunUntilResponse.SerializeToString,
             ),
-            'PollEventLoop': grpc.unary_unary_rpc_method_handler(
-                    servicer.PollEventLoop,
-                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopRequest.FromString,
-                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.PollEventLoopResponse.SerializeToString,
+            'RunEventLoop': grpc.stream_stream_rpc_method_handler(
+                    servicer.RunEventLoop,
+                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunEventLoopRequest.FromString,
+                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.RunEventLoopResponse.SerializeToString,
             ),
             'SetSpeed': grpc.unary_unary_rpc_method_handler(
                     servicer.SetSpeed,
@@ -1284,7 +1285,7 @@ class NetworkService(object):
             _registered_method=True)
 
     @staticmethod
-    def PollEventLoop(request,
+    def RunEventLoop(request_iterator,
             target,
             options=(),
             channel_credentials=None,
@@ -1294,12 +1295,12 @@ class NetworkService(object):
             wait_for_ready=None,
             timeout=None,
             metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
+        return grpc.experimental.stream_stream(
+            request_iterator,
             target,
-            '/peerster.v1alpha.NetworkService/PollEventLoop',
-            peerster_dot_v1alpha_dot_network__pb2.PollEventLoopRequest.SerializeToString,
-            peerster_dot_v1alpha_dot_network__pb2.PollEventLoopResponse.FromString,
+            '/peerster.v1alpha.NetworkService/RunEventLoop',
+            peerster_dot_v1alpha_dot_network__pb2.RunEventLoopRequest.SerializeToString,
+            peerster_dot_v1alpha_dot_network__pb2.RunEventLoopResponse.FromString,
             options,
             channel_credentials,
             insecure,

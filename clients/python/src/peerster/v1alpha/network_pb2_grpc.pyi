@@ -272,23 +272,24 @@ class NetworkServiceStub:
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
     """
 
-    PollEventLoop: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.PollEventLoopRequest,
-        peerster.v1alpha.network_pb2.PollEventLoopResponse,
+    RunEventLoop: grpc.StreamStreamMultiCallable[
+        peerster.v1alpha.network_pb2.RunEventLoopRequest,
+        peerster.v1alpha.network_pb2.RunEventLoopResponse,
     ]
-    """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-    event loops of the client libraries are built on this method.
+    """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+    this method, and a loop exists as long as its stream.
 
-    Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-    it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-    The nodes then take turns in the order in which they were added to the network.
+    The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+    time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+    task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+    on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+
+    Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+    and the stream stays open.
 
     Errors:
 
-    - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-    - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-    - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
     """
 
     SetSpeed: grpc.UnaryUnaryMultiCallable[
@@ -646,23 +647,24 @@ class NetworkServiceAsyncStub:
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
     """
 
-    PollEventLoop: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.PollEventLoopRequest,
-        peerster.v1alpha.network_pb2.PollEventLoopResponse,
+    RunEventLoop: grpc.aio.StreamStreamMultiCallable[
+        peerster.v1alpha.network_pb2.RunEventLoopRequest,
+        peerster.v1alpha.network_pb2.RunEventLoopResponse,
     ]
-    """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-    event loops of the client libraries are built on this method.
+    """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+    this method, and a loop exists as long as its stream.
 
-    Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-    it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-    The nodes then take turns in the order in which they were added to the network.
+    The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+    time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+    task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+    on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+
+    Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+    and the stream stays open.
 
     Errors:
 
-    - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-    - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-    - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
     """
 
     SetSpeed: grpc.aio.UnaryUnaryMultiCallable[
@@ -1061,24 +1063,25 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         """
 
     @abc.abstractmethod
-    def PollEventLoop(
+    def RunEventLoop(
         self,
-        request: peerster.v1alpha.network_pb2.PollEventLoopRequest,
+        request_iterator: _MaybeAsyncIterator[peerster.v1alpha.network_pb2.RunEventLoopRequest],
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.PollEventLoopResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.PollEventLoopResponse]]:
-        """Runs the network until there is an event for an application on one of the given nodes, and returns that event. The
-        event loops of the client libraries are built on this method.
+    ) -> typing.Union[collections.abc.Iterator[peerster.v1alpha.network_pb2.RunEventLoopResponse], collections.abc.AsyncIterator[peerster.v1alpha.network_pb2.RunEventLoopResponse]]:
+        """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
+        this method, and a loop exists as long as its stream.
 
-        Each call returns at most one event, and virtual time stops between calls, so a client that handles an event before
-        it polls again is deterministic on the emulated engine. If several events are ready, lifecycle events come first.
-        The nodes then take turns in the order in which they were added to the network.
+        The server orders messages, member changes and timers, and offers them in batches. The client runs one handler at a
+        time, and sends the handler's API calls over the stream. If a call must wait, the server suspends the handler's
+        task and offers the events of other tasks. Virtual time stops between requests, so a seed determines the whole run
+        on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
+
+        Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
+        and the stream stays open.
 
         Errors:
 
-        - INVALID_ARGUMENT (INVALID_REQUEST): The deadline is missing, or `event_count` does not match the loop.
-        - NOT_FOUND (UNKNOWN_NODE): A node does not exist.
-        - FAILED_PRECONDITION (INVALID_STATE): The loop no longer exists, or a newer call has started to poll the loop.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): A node has discarded a message that the loop has not returned yet.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
         """
 
     @abc.abstractmethod

@@ -1,0 +1,324 @@
+// This file runs each handler of an EventLoop on its own goroutine, and sends the handler's calls over the loop's stream.
+// The loop waits while a handler runs, so only one of these goroutines is active at a time.
+
+package peerster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"reflect"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+const (
+	blockedWarningDelay = 5 * time.Second // real time after which the loop logs that a handler is blocked
+	handlerGracePeriod  = time.Second     // real time that a handler gets to return after its context is canceled
+)
+
+var (
+	openLoops   sync.Map // *EventLoop to the ID of its network
+	invocations sync.Map // goroutine ID to *invocation
+	errExited   = errors.New("the handler called runtime.Goexit")
+)
+
+// invocation is one run of a handler.
+type invocation struct {
+	loop         *EventLoop
+	taskID       uint32
+	description  string
+	cancel       context.CancelFunc
+	callMutex    sync.Mutex // serializes the calls of the handler's goroutines
+	calls        chan *npb.HandlerCall
+	reply        chan *npb.CallResult
+	killed, done chan struct{}
+	err          error // valid after done is closed
+}
+
+type invocationKey struct{}
+
+// findInvocation returns the handler that is making a call, or nil. The context alone is not enough, because handlers
+// often capture the context of their test, and their waits must not stop the other applications.
+func findInvocation(ctx context.Context) *invocation {
+	own, _ := invocations.Load(goroutineID())
+	handler, _ := cmp.Or(own, ctx.Value(invocationKey{})).(*invocation)
+	if handler == nil || isDone(handler.done) {
+		return nil
+	}
+	return handler
+}
+
+// goroutineID parses the header of a stack trace, such as "goroutine 7 [running]".
+func goroutineID() string {
+	var header [32]byte
+	return strings.Fields(string(header[:runtime.Stack(header[:], false)]))[1]
+}
+
+func isDone(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
+	}
+}
+
+func (l *EventLoop) invoke(ctx context.Context, taskID uint32, description string, run func(context.Context) error) error {
+	handlerCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // A suspended handler can outlive the run.
+	h := &invocation{
+		loop: l, taskID: taskID, description: description, cancel: cancel, err: errExited,
+		calls: make(chan *npb.HandlerCall), reply: make(chan *npb.CallResult, 1), killed: make(chan struct{}), done: make(chan struct{}),
+	}
+	go func() {
+		defer close(h.done)
+		id := goroutineID()
+		invocations.Store(id, h)
+		defer invocations.Delete(id)
+		h.err = catchPanic(func() error { return run(context.WithValue(handlerCtx, invocationKey{}, h)) })
+	}()
+	return l.serve(ctx, h)
+}
+
+// serve performs the calls of a handler until the handler ends or the server suspends it.
+func (l *EventLoop) serve(ctx context.Context, h *invocation) error {
+	for {
+		call, err := l.await(ctx, h, h.calls)
+		if err != nil {
+			close(h.killed)
+			l.Close() // The blocked handler could otherwise overlap with later handlers.
+			return err
+		} else if call == nil {
+			return l.finish(ctx, h)
+		}
+		response, err := l.exchange(ctx, &loopRequest{Action: &npb.RunEventLoopRequest_Call{Call: call}})
+		if response.GetResult() == nil {
+			if l.suspended[h.taskID] = h; err != nil {
+				_ = l.abort(ctx, h.taskID) // The first error is more useful.
+			}
+			return err
+		}
+		h.reply <- response.GetResult()
+	}
+}
+
+// await returns the handler's next call, or nil at its end. It fails if the handler stays blocked after ctx is done.
+func (l *EventLoop) await(ctx context.Context, h *invocation, calls <-chan *npb.HandlerCall) (*npb.HandlerCall, error) {
+	for canceled, timeout := ctx.Done(), time.After(blockedWarningDelay); ; {
+		select {
+		case call := <-calls:
+			return call, nil
+		case <-h.done:
+			if l.starting[h.taskID] {
+				l.discard(h.taskID)
+			}
+			return nil, nil
+		case <-canceled:
+			h.cancel()
+			canceled, timeout = nil, time.After(handlerGracePeriod)
+		case <-timeout:
+			message := h.description + " is blocking the event loop" + l.seedNote
+			if waiting := l.describeSuspended(len(l.suspended)); waiting != "" {
+				message += waiting + ": do not hold a lock across a call"
+			}
+			slog.Warn("peerster: " + message)
+			if ctx.Err() != nil {
+				return nil, &Error{Code: codes.Aborted, Reason: ReasonHandlerFailed, Message: message, cause: ctx.Err()}
+			}
+		}
+	}
+}
+
+// finish returns the run's error for a handler that has ended.
+func (l *EventLoop) finish(ctx context.Context, h *invocation) error {
+	switch {
+	case h.err == nil:
+		return nil
+	case errors.Is(h.err, errExited):
+		runtime.Goexit() // t.Fatal must end the goroutine of the test.
+	case errors.As(h.err, new(*Error)):
+		_, err := l.requestBatch(ctx, &npb.NextEvents{})
+		if slices.ContainsFunc(l.batch, func(e *npb.LoopEvent) bool { return e.TaskId == h.taskID && e.GetStopped() }) {
+			return err // The application has crashed together with its node.
+		}
+	}
+	return l.failure(ctx, h.description, h.err)
+}
+
+// abort ends the task's suspended handler, if any. Its deferred functions run, but cannot make calls.
+func (l *EventLoop) abort(ctx context.Context, taskID uint32) (err error) {
+	if h := l.suspended[taskID]; h != nil {
+		delete(l.suspended, taskID)
+		close(h.killed)
+		h.cancel()
+		_, err = l.await(ctx, h, nil)
+	}
+	return err
+}
+
+func (l *EventLoop) failure(ctx context.Context, description string, cause error) error {
+	if ctx.Err() != nil && (errors.Is(cause, ctx.Err()) || errors.Is(cause, context.Canceled)) {
+		return contextError(ctx)
+	}
+	message := fmt.Sprintf("%s failed at %.3f s%s: %v", description, l.timeAfter(0).Seconds(), l.seedNote, cause)
+	return &Error{Code: codes.Aborted, Reason: ReasonHandlerFailed, Message: message, cause: cause}
+}
+
+func (l *EventLoop) describeSuspended(limit int) (text string) {
+	for _, taskID := range slices.Sorted(maps.Keys(l.suspended))[:min(limit, len(l.suspended))] {
+		text += "; " + l.suspended[taskID].description + " is waiting for a call"
+	}
+	return text
+}
+
+// describeHandler names a handler for error messages. A function literal is identified by its line.
+func describeHandler(role string, handler any, owner string) string {
+	frame, _ := runtime.CallersFrames([]uintptr{reflect.ValueOf(handler).Pointer() + 1}).Next()
+	name := strings.TrimSuffix(frame.Function[strings.LastIndex(frame.Function, ".")+1:], "-fm")
+	if strings.Trim(strings.TrimPrefix(name, "func"), "0123456789]") == "" {
+		name = fmt.Sprint("on line ", frame.Line)
+	}
+	return fmt.Sprintf("the %s %s of %s", role, name, owner)
+}
+
+// catchPanic converts a panic to an error with the stack trace, so that a failing test can report its seed.
+func catchPanic(run func() error) (err error) {
+	defer func() {
+		switch value := recover().(type) {
+		case nil:
+		case error:
+			err = fmt.Errorf("panic: %w\n\n%s", value, debug.Stack())
+		default:
+			err = fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())
+		}
+	}()
+	return run()
+}
+
+// tunnel is a call over the stream of an event loop.
+type tunnel struct {
+	ctx     context.Context
+	handler *invocation
+	method  string
+	result  *npb.CallResult
+}
+
+// openTunnel returns nil unless a handler is calling the network of its loop.
+func openTunnel(ctx context.Context, connection *grpc.ClientConn, method string) *tunnel {
+	if h := findInvocation(ctx); h != nil && h.loop.network != nil && h.loop.network.connection == connection {
+		return &tunnel{ctx: ctx, handler: h, method: method}
+	}
+	return nil
+}
+
+func (t *tunnel) Context() context.Context     { return t.ctx }
+func (t *tunnel) Header() (metadata.MD, error) { return nil, nil }
+func (t *tunnel) Trailer() metadata.MD         { return nil }
+func (t *tunnel) CloseSend() error             { return nil }
+
+// SendMsg performs the whole call.
+func (t *tunnel) SendMsg(request any) (err error) {
+	h := t.handler
+	target, _ := metadata.FromOutgoingContext(t.ctx)
+	call := &npb.HandlerCall{TaskId: h.taskID, Method: t.method, Node: cmp.Or(target.Get("peerster-node")...), Handler: h.description}
+	if deadline, ok := t.ctx.Deadline(); ok && h.loop.startTime.IsZero() { // Real time must not affect an emulated run.
+		call.Timeout = durationpb.New(max(0, time.Until(deadline)))
+	}
+	if call.Request, err = proto.Marshal(request.(proto.Message)); err != nil || t.ctx.Err() != nil && !isDone(h.killed) {
+		return cmp.Or(err, contextError(t.ctx))
+	}
+	h.callMutex.Lock()
+	defer h.callMutex.Unlock()
+	for calls, done := h.calls, h.done; ; calls, done = nil, nil {
+		select {
+		case calls <- call:
+			continue
+		case t.result = <-h.reply:
+			return nil
+		case <-done:
+		case <-h.killed:
+			if findInvocation(context.Background()) == h {
+				runtime.Goexit()
+			}
+		}
+		return status.Error(codes.Canceled, h.description+" has ended")
+	}
+}
+
+func (t *tunnel) RecvMsg(response any) error {
+	responses := t.result.Responses
+	if len(responses) == 0 {
+		return cmp.Or(toStatusError(t.result.Error), io.EOF)
+	}
+	t.result.Responses = responses[1:]
+	return proto.Unmarshal(responses[0], response.(proto.Message))
+}
+
+// routeCall is an interceptor that tunnels the calls of handlers, and reports the effects of other calls to the loops.
+func routeCall(ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	if t := openTunnel(ctx, connection, method); t != nil {
+		if err := t.SendMsg(request); err != nil {
+			return err
+		}
+		return t.RecvMsg(response)
+	}
+	var trailer metadata.MD
+	defer func() { reportState(trailer) }()
+	return invoke(ctx, method, request, response, connection, append(slices.Clip(options), grpc.Trailer(&trailer))...)
+}
+
+// routeStream is like routeCall, for the streams that wait for network time and end by themselves.
+func routeStream(ctx context.Context, description *grpc.StreamDesc, connection *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	isFinite := method == pb.NodeService_DownloadFile_FullMethodName || method == pb.NodeService_SearchFiles_FullMethodName
+	if t := openTunnel(ctx, connection, method); t != nil && isFinite {
+		return t, nil
+	}
+	stream, err := open(ctx, description, connection, method, options...)
+	return reportingStream{stream}, err
+}
+
+type reportingStream struct{ grpc.ClientStream }
+
+func (s reportingStream) RecvMsg(response any) (err error) {
+	if err = s.ClientStream.RecvMsg(response); err != nil {
+		reportState(s.Trailer())
+	}
+	return err
+}
+
+func reportState(trailer metadata.MD) {
+	var state npb.NetworkState
+	if values := trailer.Get("peerster-network-state-bin"); len(values) > 0 && proto.Unmarshal([]byte(values[0]), &state) == nil {
+		for loop, networkID := range openLoops.Range {
+			if networkID == state.NetworkId {
+				loop.(*EventLoop).observe(&state, false)
+			}
+		}
+	}
+}
+
+func toStatusError(failure *npb.CallError) error {
+	result := status.New(codes.Code(failure.GetCode()), failure.GetMessage()).Proto()
+	_ = proto.UnmarshalOptions{Merge: true}.Unmarshal(failure.GetDetails(), result) // The details are optional.
+	return status.ErrorProto(result)
+}
+
+func contextError(ctx context.Context) error { return wrap(status.FromContextError(ctx.Err()).Err()) }

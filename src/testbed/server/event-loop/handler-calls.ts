@@ -1,0 +1,144 @@
+// Runs the API calls that handlers send over the stream of their event loop.
+
+import { type CallContext, Metadata, Status } from 'nice-grpc-common';
+import { getRequiredScope } from '../../../api/access/method-scopes.js';
+import { requireScope } from '../../../api/access/scope.js';
+import { DEADLINE_METADATA_KEY, decodePercentEncoding } from '../../../api/call-context.js';
+import { toMilliseconds } from '../../../api/messages/durations.js';
+import { NETWORK_METADATA_KEY, NODE_METADATA_KEY } from '../../../api/node-route.js';
+import type { RpcMethod } from '../../../api/rpc-method.js';
+import { emitWarning, STATUS_DETAILS_KEY, toServerError } from '../../../api/status.js';
+import { invalidRequest } from '../../../core/protocol/errors.js';
+import { NodeServiceDefinition } from '../../../gen/peerster/v1/node.js';
+import type { CallError, CallResult, HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
+import type { NodeState } from '../../scenario/scenario-node.js';
+import type { HostedNetwork } from '../hosted-network.js';
+import type { LoopTask } from './scheduler.js';
+
+/** The NetworkService methods that wait for network time. */
+const WAITING_NETWORK_METHODS = new Set(['Advance', 'RunUntil', 'AwaitConverged']);
+/** The streaming methods that end by themselves, and wait for network time until then. */
+const FINITE_STREAMS = new Set(['DownloadFile', 'SearchFiles']);
+/** The methods that must take effect before the next handler runs, even in real time. */
+const STOPPING_METHODS = new Set(['CrashNodes', 'PauseNodes']);
+/** Maximum network time between a node's first refusal of a call and the report that the node has stopped. */
+const STOP_REPORT_TIMEOUT_MS = 1_000;
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}
+
+function endsByItself({ path, requestStream, responseStream }: RpcMethod): boolean {
+  return !requestStream && (!responseStream || FINITE_STREAMS.has(nameOf(path)));
+}
+
+/**
+ * Reports whether a method can wait for network time. On the emulated engine, these methods wait for nothing else. All
+ * other methods can take real time, for example to build a report in slices, but they never need the clock.
+ */
+export function canWait(method: RpcMethod): boolean {
+  return method.path.startsWith(`/${NodeServiceDefinition.fullName}/`)
+    ? endsByItself(method)
+    : WAITING_NETWORK_METHODS.has(nameOf(method.path));
+}
+
+export class HandlerCalls {
+  /**
+   * @param methods The server's methods, by path.
+   * @param stream The context of the loop's stream, whose credentials apply to the calls.
+   */
+  constructor(
+    private readonly hosted: HostedNetwork,
+    private readonly methods: ReadonlyMap<string, RpcMethod>,
+    private readonly stream: CallContext,
+  ) {}
+
+  /** Reports whether other handlers may run while the call is in progress. */
+  canSuspend({ method: path }: HandlerCall): boolean {
+    const method = this.methods.get(path);
+    if (method === undefined) return false;
+    return this.hosted.engine.time.isVirtual ? canWait(method) : !STOPPING_METHODS.has(nameOf(path));
+  }
+
+  /** Runs a call without letting it advance virtual time. Never rejects, because the result contains the error. */
+  async run(task: LoopTask, call: HandlerCall): Promise<CallResult> {
+    const { time } = this.hosted.engine;
+    const controller = new AbortController();
+    task.call = controller;
+    const release = time.hold?.();
+    try {
+      // In real time, a node can be paused while its handler runs. The process of a paused node makes no calls.
+      if (task.isPaused) await this.awaitState(task, (state) => state !== 'paused', Number.POSITIVE_INFINITY);
+      const result = await this.invoke(call, controller);
+      if (result.error?.code === Status.UNAVAILABLE) await this.awaitOwnStop(task, call);
+      return result;
+    } catch (error) {
+      return { responses: [], error: toCallError(error, this.createContext(call, controller.signal)) };
+    } finally {
+      release?.();
+    }
+  }
+
+  private async invoke(call: HandlerCall, controller: AbortController): Promise<CallResult> {
+    const { time } = this.hosted.engine;
+    const method = this.findMethod(call.method);
+    const context = this.createContext(call, controller.signal);
+    const timeoutMs = call.timeout && toMilliseconds(call.timeout, 'timeout');
+    let hasTimedOut = false;
+    const expire = (): void => {
+      hasTimedOut = true;
+      controller.abort();
+    };
+    const cancelTimer = timeoutMs === undefined ? undefined : time.at(time.now + timeoutMs, expire);
+    const responses: Uint8Array[] = [];
+    try {
+      for await (const response of method.call(call.request, context)) responses.push(response);
+      return { responses, error: undefined };
+    } catch (error) {
+      const timeout = { code: Status.DEADLINE_EXCEEDED, message: 'Deadline exceeded', details: new Uint8Array() };
+      return { responses, error: hasTimedOut ? timeout : toCallError(error, context) };
+    } finally {
+      cancelTimer?.();
+    }
+  }
+
+  private findMethod(path: string): RpcMethod {
+    const [method, scope] = [this.methods.get(path), getRequiredScope(path)];
+    if (method === undefined || scope === undefined || !endsByItself(method))
+      throw invalidRequest(`invalid method "${path}": must be a unary method, DownloadFile or SearchFiles`);
+    if (scope !== 'public') requireScope(this.stream, scope, nameOf(path));
+    return method;
+  }
+
+  private createContext({ node }: HandlerCall, signal: AbortSignal): CallContext {
+    const metadata = Metadata(this.stream.metadata).set(NETWORK_METADATA_KEY, encodeURIComponent(this.hosted.name));
+    metadata.delete(DEADLINE_METADATA_KEY);
+    if (node !== '') metadata.set(NODE_METADATA_KEY, encodeURIComponent(decodePercentEncoding(node)));
+    return { metadata, signal, peer: this.stream.peer, header: Metadata(), trailer: Metadata(), sendHeader: () => {} };
+  }
+
+  /** Delays the error of a node that is about to stop, because an application ends together with its node. */
+  private async awaitOwnStop(task: LoopTask, call: HandlerCall): Promise<void> {
+    const { engine, stoppingNodes } = this.hosted;
+    if (task.node === undefined || engine.find(decodePercentEncoding(call.node)) !== task.node) return;
+    if (stoppingNodes.has(task.node)) await this.awaitState(task, (state) => state !== 'up', Number.POSITIVE_INFINITY);
+    else if (!engine.time.isVirtual && (await this.isUnreachable(call)))
+      await this.awaitState(task, (state) => state !== 'up', STOP_REPORT_TIMEOUT_MS);
+  }
+
+  private async isUnreachable(call: HandlerCall): Promise<boolean> {
+    const probe = { ...call, method: `/${NodeServiceDefinition.fullName}/GetNode`, request: new Uint8Array() };
+    return (await this.invoke(probe, new AbortController())).error !== undefined;
+  }
+
+  private async awaitState(task: LoopTask, isAwaited: (state: NodeState) => boolean, timeoutMs: number): Promise<void> {
+    const { engine } = this.hosted;
+    await engine.time.until(() => isAwaited(engine.state(task.node as number)), timeoutMs, task.call?.signal);
+  }
+}
+
+/** Converts an exception to the status with which a call in the given context would end. */
+export function toCallError(error: unknown, context: CallContext): CallError {
+  const { code, details: message } = toServerError(error, context, emitWarning);
+  return { code, message, details: context.trailer.get(STATUS_DETAILS_KEY) ?? new Uint8Array() };
+}

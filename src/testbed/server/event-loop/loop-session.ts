@@ -1,0 +1,230 @@
+// The server side of one RunEventLoop stream: handles the client's requests, and runs the network between them.
+
+import { type CallContext, Metadata } from 'nice-grpc-common';
+import { toDuration, toTimestamp } from '../../../../clients/typescript/src/durations.js';
+import { getRequiredScope } from '../../../api/access/method-scopes.js';
+import { toMilliseconds } from '../../../api/messages/durations.js';
+import type { RpcMethod } from '../../../api/rpc-method.js';
+import { invalidRequest } from '../../../core/protocol/errors.js';
+import type { Duration } from '../../../gen/google/protobuf/duration.js';
+import type * as api from '../../../gen/peerster/v1alpha/network.js';
+import { Waiter } from '../../../node/control/change-notifier.js';
+import type { Time } from '../../engines/time.js';
+import { EVENT_LOOP } from '../../engines/time-slicing.js';
+import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
+import type { HostedNetwork } from '../hosted-network.js';
+import { Applications } from './applications.js';
+import { HandlerCalls, toCallError } from './handler-calls.js';
+import { LivelockDetector } from './livelock.js';
+import { Scheduler } from './scheduler.js';
+
+/** Maximum network time between two checks of a condition that can change without an event. */
+const CONDITION_INTERVAL_MS = 100;
+/** The resolution of network time. */
+const MIN_INTERVAL_MS = 0.001;
+
+type Reply = Partial<Pick<api.RunEventLoopResponse, 'batch' | 'outcome'>>;
+
+export class LoopSession {
+  private readonly time: Time;
+  private readonly scheduler: Scheduler;
+  private readonly applications: Applications;
+  private readonly calls: HandlerCalls;
+  private readonly waiter = new Waiter();
+  private readonly stopObserving: () => void;
+  private detector = new LivelockDetector(0);
+  private isInterrupted = false;
+  /** Network time at which the latest round of the current run began. */
+  private lastRoundAt = -1;
+  /** The network's `lastCallAt` when the previous response was sent. */
+  private respondedAt = 0;
+
+  constructor(
+    private readonly hosted: HostedNetwork,
+    { clockSkew }: api.OpenLoop,
+    methods: ReadonlyMap<string, RpcMethod>,
+    private readonly stream: CallContext,
+  ) {
+    this.time = hosted.engine.time;
+    this.scheduler = new Scheduler(this.time);
+    const maxClockOffsetMs = readTime(clockSkew, 'clock_skew') ?? 0;
+    this.applications = new Applications(hosted, this.scheduler, maxClockOffsetMs, () => this.waiter.wake());
+    this.calls = new HandlerCalls(hosted, methods, stream);
+    this.stopObserving = hosted.engine.observe({
+      onNodeChange: (_at, node, change) => {
+        this.applications.onNodeChange(node, change);
+        this.waiter.wake();
+      },
+    });
+  }
+
+  /** Returns the response to the `open` action. */
+  describe(): api.RunEventLoopResponse {
+    const virtualStartTime = this.time.isVirtual ? toTimestamp(this.time.toWall(0)) : undefined;
+    const value = { seed: BigInt(this.hosted.engine.seed), virtualStartTime };
+    return this.respond({ outcome: { $case: 'opened', value } });
+  }
+
+  /** Handles a request. Never rejects, because the response contains the error. */
+  async handle(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
+    try {
+      this.scheduler.consume(request.consumedEventCount);
+      this.livelock?.recordEvents(request.consumedEventCount);
+      for (const timer of request.newTimers) this.addTimer(timer);
+      for (const id of request.canceledTimerIds) this.scheduler.cancelTimer(id);
+      return this.respond(await this.perform(request));
+    } catch (error) {
+      const value = toCallError(error, { ...this.stream, trailer: Metadata() });
+      return this.respond({ outcome: { $case: 'error', value } });
+    }
+  }
+
+  /** Ends the current wait for events, or the next one if none is in progress. */
+  interrupt(): void {
+    this.isInterrupted = true;
+    this.waiter.wake();
+    // An idle emulator checks its pending conditions only when it has something to do.
+    if (this.time.isVirtual) this.time.at(this.time.now, () => {}, 'as command');
+  }
+
+  close(): void {
+    this.stopObserving();
+    this.applications.close();
+    this.scheduler.close();
+  }
+
+  private respond({ batch, outcome }: Reply): api.RunEventLoopResponse {
+    this.respondedAt = this.hosted.lastCallAt = performance.now();
+    return { state: describeState(this.hosted), batch, outcome };
+  }
+
+  /** The detector for the current instant. Real time passes by itself, so it needs none. */
+  private get livelock(): LivelockDetector | undefined {
+    if (!this.time.isVirtual) return undefined;
+    if (this.detector.at !== this.time.now) this.detector = new LivelockDetector(this.time.now);
+    return this.detector;
+  }
+
+  private reportLivelock(description: string): Reply {
+    const where = `${(this.time.now / 1_000).toFixed(3)} s (seed ${this.hosted.engine.seed})`;
+    return { outcome: { $case: 'livelock', value: `livelock at ${where}: ${description}` } };
+  }
+
+  private addTimer({ id, taskId, dueTime, interval, handler }: api.LoopTimer): void {
+    const dueAt = readTime(dueTime, 'due_time') ?? 0;
+    const intervalMs = interval && Math.max(MIN_INTERVAL_MS, readTime(interval, 'interval') as number);
+    this.scheduler.addTimer({ id, taskId, dueAt, intervalMs });
+    if (dueAt <= this.time.now) this.livelock?.recordCause(handler);
+  }
+
+  private perform({ action }: api.RunEventLoopRequest): Reply | Promise<Reply> {
+    if (action?.$case === 'open') throw invalidRequest('the event loop is already open');
+    if (action?.$case === 'next') return action.value.wait ? this.awaitBatch(action.value) : this.refreshBatch();
+    if (action?.$case === 'call') return this.call(action.value);
+    if (action?.$case === 'start') this.applications.assign(action.value);
+    return {};
+  }
+
+  /** Returns the events that are already scheduled, including the starts of the nodes that have just come up. */
+  private async offer(): Promise<api.LoopEventBatch> {
+    const { applications } = this;
+    for (applications.update(); applications.isConnecting; applications.update()) await this.waiter.wait();
+    return { events: this.scheduler.offer() };
+  }
+
+  private async refreshBatch(): Promise<Reply> {
+    // A test may send a message and run the loop any number of times at one instant.
+    this.detector = new LivelockDetector(this.time.now);
+    this.lastRoundAt = -1;
+    return { batch: await this.offer() };
+  }
+
+  private async awaitBatch(next: api.NextEvents): Promise<Reply> {
+    const { time, scheduler } = this;
+    const deadline = readTime(next.deadline, 'deadline') ?? Number.POSITIVE_INFINITY;
+    const wakeAt = this.mustPoll(next) ? roundToMicroseconds(time.now + CONDITION_INTERVAL_MS) : deadline;
+    const end: Reply = { batch: { events: [] }, outcome: { $case: 'deadlineReached', value: true } };
+    let batch = await this.offer();
+    if (batch.events.length > 0) return { batch };
+    // Real time passes while handlers run, so a steady flow of events must not extend the run.
+    if (this.lastRoundAt > deadline) return end;
+    this.livelock?.endRound();
+    const livelock = this.livelock?.check();
+    if (livelock !== undefined) return this.reportLivelock(livelock);
+    do {
+      await this.runNetwork(Math.min(wakeAt, deadline, scheduler.nextTimerAt()));
+      batch = await this.offer();
+      if (batch.events.length > 0) break;
+      this.lastRoundAt = roundToMicroseconds(time.now);
+      scheduler.beginRound(Math.min(this.lastRoundAt, deadline));
+      batch = { events: scheduler.offer() };
+      if (batch.events.length === 0 && this.lastRoundAt >= deadline) return end;
+    } while (batch.events.length === 0 && this.lastRoundAt < wakeAt && !this.isInterrupted);
+    this.isInterrupted = false;
+    return { batch };
+  }
+
+  /** Reports whether the run's condition can change without an event. */
+  private mustPoll({ hasCondition, conditionReadClock }: api.NextEvents): boolean {
+    const mayHaveReadNetwork = this.hosted.lastCallAt !== this.respondedAt;
+    return hasCondition && (!this.time.isVirtual || conditionReadClock || mayHaveReadNetwork);
+  }
+
+  /** Runs the network until the loop may have an event, or until the network time `end`. */
+  private async runNetwork(end: number): Promise<void> {
+    const { time, waiter } = this;
+    const isReady = (): boolean => this.isInterrupted || this.applications.hasChanged || this.scheduler.hasReadyTask();
+    if (!time.isVirtual) {
+      if (isReady() || end <= time.now) return;
+      const cancelTimer = time.at(end, () => waiter.wake());
+      return waiter.wait().finally(cancelTimer);
+    }
+    // Wait even if an event is ready, so that everything else that is due at this instant happens first.
+    const release = time.drive?.();
+    await time.until(isReady, Math.max(0, end - time.now)).finally(release);
+    await drainPromises();
+  }
+
+  private async call(call: api.HandlerCall): Promise<Reply> {
+    const { scheduler, applications, calls } = this;
+    const isRead = getRequiredScope(call.method) === 'read';
+    if (!isRead) this.livelock?.recordCause(call.handler);
+    const livelock = isRead
+      ? this.livelock?.recordRead(call.handler, `${call.method} ${call.node} ${call.request.join()}`)
+      : this.livelock?.check();
+    if (livelock !== undefined) return this.reportLivelock(livelock);
+    let isBatchStale = applications.hasChanged;
+    applications.update();
+    const task = scheduler.findTask(call.taskId);
+    if (task === undefined) return { batch: await this.offer() };
+    if (task.isSuspended) throw invalidRequest(`task ${task.id} is suspended; wait for its "resumed" event`);
+
+    // Whether a call suspends its task must not depend on the speed of the machine. A call that can wait for virtual
+    // time therefore counts as waiting if it needs more than the pending promise callbacks.
+    const pending = calls.run(task, call);
+    const result = await (task.isPaused || calls.canSuspend(call) ? Promise.race([pending, drainPromises()]) : pending);
+    isBatchStale ||= applications.hasChanged;
+    applications.update();
+    if (result !== undefined && task.isRunnable)
+      return { outcome: { $case: 'result', value: result }, batch: isBatchStale ? await this.offer() : undefined };
+    scheduler.suspend(task);
+    void pending.then((value) => {
+      scheduler.resume(task, value);
+      this.waiter.wake();
+    });
+    return { batch: await this.offer() };
+  }
+}
+
+export function describeState({ incarnation, engine, nodeChangeCount }: HostedNetwork): api.NetworkState {
+  return { networkId: incarnation, time: toDuration(roundToMicroseconds(engine.time.now)), nodeChangeCount };
+}
+
+/** Converts an optional duration to milliseconds, with the resolution of network time. */
+function readTime(duration: Duration | undefined, field: string): number | undefined {
+  return duration && roundToMicroseconds(toMilliseconds(duration, field));
+}
+
+function drainPromises(): Promise<undefined> {
+  return new Promise((resolve) => EVENT_LOOP.afterPromises(() => resolve(undefined)));
+}

@@ -1,0 +1,126 @@
+// The handler of RunEventLoop, and the support that event loops need from all other calls to their network.
+
+import type { CallContext } from 'nice-grpc-common';
+import type { RpcMethod } from '../../../api/rpc-method.js';
+import { invalidRequest } from '../../../core/protocol/errors.js';
+import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { Waiter } from '../../../node/control/change-notifier.js';
+import { withinBudget } from '../admission.js';
+import type { HostedNetwork } from '../hosted-network.js';
+import type { NetworkRegistry } from '../network-registry.js';
+import { canWait } from './handler-calls.js';
+import { describeState, LoopSession } from './loop-session.js';
+
+const MAX_LOOPS_PER_NETWORK = 64;
+/** Maximum number of requests that a client may send before it has received the responses to earlier requests. */
+const MAX_QUEUED_REQUESTS = 16;
+const STATE_TRAILER_KEY = 'peerster-network-state-bin';
+
+/**
+ * Runs an event loop until the client ends the stream. Throws INVALID_REQUEST, UNKNOWN_NETWORK or CLOSED.
+ *
+ * @param methods The methods that handlers can call, by path.
+ */
+export async function* runEventLoop(
+  networks: NetworkRegistry,
+  methods: ReadonlyMap<string, RpcMethod>,
+  requests: AsyncIterable<api.RunEventLoopRequest>,
+  call: CallContext,
+): AsyncGenerator<api.RunEventLoopResponse> {
+  let session: LoopSession | undefined;
+  const reader = new RequestReader(requests, () => session?.interrupt());
+  const first = (await reader.next())?.action;
+  if (first?.$case !== 'open') throw invalidRequest('the first request of an event loop must set "open"');
+  const hosted = networks.find(first.value.network);
+  if (hosted.eventLoopCount === MAX_LOOPS_PER_NETWORK)
+    throw invalidRequest(`the network already has ${MAX_LOOPS_PER_NETWORK} event loops; close those that are unused`);
+  const opened = (session = new LoopSession(hosted, first.value, methods, call));
+  const signals = [call.signal, hosted.closing];
+  for (const signal of signals) signal.addEventListener('abort', reader.end);
+  hosted.eventLoopCount++;
+  try {
+    yield opened.describe();
+    for (let request = await reader.next(); request !== undefined; request = await reader.next()) {
+      const response = await withinBudget(hosted, () => opened.handle(request));
+      hosted.checkOpen();
+      yield response;
+    }
+    hosted.memory.stopped.throwIfAborted();
+    hosted.checkOpen();
+  } finally {
+    hosted.eventLoopCount--;
+    for (const signal of signals) signal.removeEventListener('abort', reader.end);
+    opened.close();
+  }
+}
+
+/** Reads requests ahead, so that an interrupt or the end of the stream takes effect while another request waits. */
+class RequestReader {
+  private readonly queue: api.RunEventLoopRequest[] = [];
+  private readonly waiter = new Waiter();
+  private hasEnded = false;
+  private failure: Error | undefined;
+
+  constructor(
+    requests: AsyncIterable<api.RunEventLoopRequest>,
+    private readonly interrupt: () => void,
+  ) {
+    void this.read(requests)
+      .catch((error: unknown) => (this.failure = error as Error))
+      .finally(this.end);
+  }
+
+  /** Returns the next request, or undefined at the end of the stream. */
+  async next(): Promise<api.RunEventLoopRequest | undefined> {
+    while (this.queue.length === 0 && !this.hasEnded) await this.waiter.wait();
+    if (this.failure !== undefined) throw this.failure;
+    if (this.hasEnded) this.interrupt();
+    return this.queue.shift();
+  }
+
+  readonly end = (): void => {
+    this.hasEnded = true;
+    this.waiter.wake();
+    this.interrupt();
+  };
+
+  private async read(requests: AsyncIterable<api.RunEventLoopRequest>): Promise<void> {
+    for await (const request of requests) {
+      if (request.action?.$case === 'interrupt') this.interrupt();
+      else if (this.queue.push(request) > MAX_QUEUED_REQUESTS)
+        throw invalidRequest('too many pending requests; wait for each response before sending the next request');
+      this.waiter.wake();
+    }
+  }
+}
+
+/**
+ * Wraps a method for callers outside an event loop. Their waits advance virtual time even while handlers are suspended,
+ * and a trailer tells the client's loops how the call has changed the network.
+ *
+ * @param findNetwork Returns the network that a call addresses, or undefined if there is none.
+ */
+export function withLoopSupport(
+  method: RpcMethod,
+  findNetwork: (request: Uint8Array, call: CallContext) => HostedNetwork | undefined,
+): RpcMethod {
+  const isWait = canWait(method);
+  if (!isWait && (method.requestStream || method.responseStream)) return method;
+  return {
+    ...method,
+    async *call(request, context) {
+      const hosted = findNetwork(request as Uint8Array, context);
+      const release = isWait ? hosted?.engine.time.drive?.() : undefined;
+      try {
+        for await (const response of method.call(request, context)) {
+          if (!method.responseStream) release?.();
+          yield response;
+        }
+      } finally {
+        release?.();
+        if (hosted !== undefined && hosted.eventLoopCount > 0)
+          context.trailer.set(STATE_TRAILER_KEY, api.NetworkState.encode(describeState(hosted)).finish());
+      }
+    },
+  };
+}
