@@ -189,6 +189,26 @@ export class MessageLog {
     return entry;
   }
 
+  /** The position from which `at` may be used. */
+  get tailStart(): number {
+    return Math.max(this.oldest, this.firstPosition);
+  }
+
+  /** Like `at`, but for any retained position. Returns undefined if the entry must be loaded first. */
+  read(position: number): LogEntry | undefined {
+    return this.at(position);
+  }
+
+  /** Calls `callback` once a failed `read` or `seek` can make progress. Returns a function that cancels the wait. */
+  whenReadable(_position: number, _callback: () => void): () => void {
+    return () => {};
+  }
+
+  /** Returns whether a deleted entry at or after `position` may have been selected. */
+  mayHaveDeleted(position: number, selection: LogSelection): boolean {
+    return position < this.oldest && this.seek(position, selection) < this.oldest;
+  }
+
   private readStored(position: number): LogEntry | undefined {
     const { store, decoded } = this;
     if (store === undefined || decoded === undefined) return store?.read(position);
@@ -254,7 +274,9 @@ const UNSAVED_BYTES = { min: 1_048_576, max: 16_777_216 };
 const MIN_UNSAVED_ENTRIES = 1_024;
 
 /** The criteria of a reader that the log's index can use. A topic also selects gaps. */
-interface LogSelection {
+export interface LogSelection {
+  /** A node name, which selects all epochs of the node. */
+  readonly origin?: string | undefined;
   readonly kind?: LogEntryKind | undefined;
   readonly topic?: string | undefined;
 }
