@@ -13,8 +13,8 @@ import type { ServiceHandlers } from './rpc-method.js';
  * the server as a whole, whose service name is the empty string.
  *
  * The status is SERVING until `shutdownSignal` is aborted. If `node` is given, the status is NOT_SERVING until the node
- * is ready to assign rumor IDs and has caught up with its cluster, and while the node is draining. The standard
- * response has no field for the reason, so Check sends it in the `not-serving-reason` trailer.
+ * is ready to assign rumor IDs and has caught up with its cluster, while it cannot write, and while it is draining. The
+ * standard response has no field for the reason, so Check sends it in the `not-serving-reason` trailer.
  */
 export function createHealthService(
   services: readonly string[],

@@ -1,11 +1,14 @@
 import type { Node } from '../../core/node.js';
 
 /**
- * Returns the reason why a node should not receive client traffic yet, or undefined if the node is ready. The health
+ * Returns the reason why a node should not receive client traffic, or undefined if the node is ready. The health
  * service, the readiness probe and the `peerster_ready` metric all use this definition.
  */
-export function findReadinessProblem({ isDraining, isSettled, startupWait }: Node): string | undefined {
+export function findReadinessProblem({ isDraining, isSettled, startupWait, log }: Node): string | undefined {
   if (isDraining) return 'the node is stopping';
+  if (log.durable?.full !== undefined)
+    return 'the node cannot write its log because the disk is full or no file descriptor is available';
+  if (log.durable?.isStalled === true) return 'the node cannot write its log because the disk has stalled';
   if (!isSettled) return 'the node cannot publish until a peer reports which rumor IDs the node has already used';
   switch (startupWait?.kind) {
     case undefined:

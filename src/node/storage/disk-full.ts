@@ -1,4 +1,4 @@
-// Recognizes the errors of a full disk, which the log and the block store handle separately from other failures.
+// Recognizes temporary disk errors, which the log and the block store handle separately from other failures.
 
 import { PeersterError } from '../../core/protocol/errors.js';
 
@@ -9,4 +9,15 @@ import { PeersterError } from '../../core/protocol/errors.js';
 export function isDiskFullError(error: unknown): boolean {
   const code = error instanceof PeersterError ? error.metadata['system'] : (error as { readonly code?: unknown }).code;
   return code === 'ENOSPC' || code === 'EDQUOT';
+}
+
+/** Returns whether an error means that the process or the system has run out of file descriptors. */
+export function isOutOfDescriptorsError(error: unknown): boolean {
+  const { code } = error as { readonly code?: unknown };
+  return code === 'EMFILE' || code === 'ENFILE';
+}
+
+/** Returns whether an operation failed for lack of disk space or file descriptors, so that a retry can succeed. */
+export function isTemporaryError(error: unknown): boolean {
+  return isDiskFullError(error) || isOutOfDescriptorsError(error);
 }

@@ -1,7 +1,7 @@
 // Connects a node to its on-disk log.
 //
 // `NodeStorage` buffers what the core appends during an event-loop iteration, passes it to the `LogStore`, and notifies
-// the node when the data is saved. It also runs the periodic work: syncing, retrying writes to a full disk, and
+// the node when the data is saved. It also runs the periodic work: syncing, retention, retrying writes, and
 // recording the peers and the progress marker. The same code runs on real and emulated disks.
 //
 // The incarnation identifies the log's sequence of positions. Whenever messages may have been lost, a new incarnation
@@ -17,7 +17,7 @@ import type { MessageRequest, StorageControl, StoredResponse } from '../control/
 import type { SyncMode } from '../sync-mode.js';
 import { LogArchive } from './log/archive.js';
 import type { LogDisk, LogProgress } from './log/log-disk.js';
-import type { LogStore } from './log/log-store.js';
+import { hasLimit, type LogStore } from './log/log-store.js';
 import { type MetadataRecord, withAcceptance } from './log/records.js';
 import type { StoredEntries } from './log/stored-entries.js';
 import type { PeerStore } from './peer-store.js';
@@ -25,8 +25,8 @@ import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-ho
 
 /** Interval between syncs in the sync mode `interval`. A power failure can lose the writes of this period. */
 const SYNC_INTERVAL_MS = 100;
-/** Delay before retrying a write to a full disk. */
-const RETRY_DELAY_MS = 1_000;
+/** Interval between calls to `LogStore.maintain`. */
+const MAINTENANCE_INTERVAL_MS = 1_000;
 /** Interval at which the peers and routes are saved to the log. */
 const PEERS_INTERVAL_MS = 10_000;
 /**
@@ -85,7 +85,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** Whether `watchForStall` is waiting for a write. */
   private isWatching = false;
   private readonly syncTimer: Timer;
-  private readonly retryTimer: Timer;
+  private readonly maintenanceTimer: Timer;
   private readonly peersTimer: Timer;
   private readonly progressTimer: Timer;
   private readonly trimTimer: Timer;
@@ -117,7 +117,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.lastOwnOrigin = restored?.lastOwnOrigin ?? name;
     this.savedProgress = this.progress;
     this.syncTimer = new Timer(clock, SYNC_INTERVAL_MS, () => store.sync());
-    this.retryTimer = new Timer(clock, RETRY_DELAY_MS, () => store.flush(true));
+    this.maintenanceTimer = new Timer(clock, MAINTENANCE_INTERVAL_MS, () => this.maintain());
     this.peersTimer = new Timer(clock, PEERS_INTERVAL_MS, () => this.recordPeersPeriodically());
     this.progressTimer = new Timer(clock, PROGRESS_INTERVAL_MS, () => this.recordNewProgress());
     this.trimTimer = new Timer(clock, TRIM_DELAY_MS, () => this.host?.step((node) => node.log.trim()));
@@ -179,6 +179,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.host = host;
     this.store.getFirstKeptPosition = () => host.query((node) => node.backlogPosition);
     this.peersTimer.start();
+    this.scheduleMaintenance();
   }
 
   append(entry: DurableEntry): void {
@@ -244,7 +245,7 @@ export class NodeStorage implements DurableLog, StorageControl {
         else reject(error);
       }, false),
     );
-    await this.recordProgress();
+    await Promise.all([this.recordProgress(), new Promise<void>((resolve) => this.store.maintain(resolve))]);
   }
 
   saved(): Promise<void> {
@@ -292,7 +293,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.trimTimer.dispose();
     this.flush();
     this.syncTimer.dispose();
-    this.retryTimer.dispose();
+    this.maintenanceTimer.dispose();
     const error = await new Promise((resolve) => this.store.close(resolve));
     if (error === undefined) this.savedProgress = this.progress;
     await this.recordProgress();
@@ -302,9 +303,22 @@ export class NodeStorage implements DurableLog, StorageControl {
     return { end: this.store.end, nextOwnId: this.nextOwnId };
   }
 
+  private maintain(): void {
+    this.store.maintain(() => {
+      if (this.store.failure !== undefined) return this.fail(this.store.failure);
+      this.archive.refresh();
+      this.watchForStall();
+      this.scheduleMaintenance();
+    });
+  }
+
+  /** Schedules `maintain`, except on an emulated disk without retention limits, which needs it only while it is full. */
+  private scheduleMaintenance(): void {
+    if (this.disk.reserve !== undefined || hasLimit(this.options.retention)) this.maintenanceTimer.start();
+  }
+
   private recordPeersPeriodically(): void {
     this.recordPeers();
-    this.archive.refresh(); // Saving metadata can also delete segments.
     this.peersTimer.start();
   }
 
@@ -377,6 +391,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     const cancel = this.options.clock.after(STALL_TIMEOUT_MS, () => {
       if (this.full !== undefined) return;
       this.isStalled = true;
+      this.announceHealth();
       this.options.onStall?.(
         `the disk has not completed a write for ${STALL_TIMEOUT_MS / 1_000} s; until it does, the node delivers no new messages and accepts only a limited number; check the disk`,
       );
@@ -384,7 +399,10 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.store.whenSaved((error) => {
       cancel();
       if (error !== undefined) return;
-      if (this.isStalled) this.options.onStall?.(undefined);
+      if (this.isStalled) {
+        this.options.onStall?.(undefined);
+        this.announceHealth();
+      }
       this.isStalled = this.isWatching = false;
       this.watchForStall();
     });
@@ -398,12 +416,19 @@ export class NodeStorage implements DurableLog, StorageControl {
         `${this.store.full?.message}; until then, the node serves reads but cannot publish`,
       );
       this.options.onFull(this.full);
+      this.announceHealth();
       this.store.whenSaved(() => {
         this.full = undefined;
+        this.announceHealth();
         if (this.store.failure === undefined) this.options.onFull(undefined);
       });
     }
-    this.retryTimer.start();
+    this.maintenanceTimer.start();
+  }
+
+  /** Wakes the calls that wait for a change of `full` or `isStalled`. The host checks their conditions when it flushes. */
+  private announceHealth(): void {
+    this.host?.requestFlush();
   }
 
   private unknownOutcome(error: PeersterError): PeersterError {
@@ -415,9 +440,9 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   private fail(error: PeersterError): void {
-    if (this.hasFailed) return;
+    if (this.hasFailed || this.host === undefined) return;
     this.hasFailed = true;
-    this.host?.onFailure(error);
+    this.host.onFailure(error);
   }
 }
 

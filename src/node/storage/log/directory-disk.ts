@@ -15,13 +15,16 @@ import {
   readSync,
   renameSync,
   rmSync,
+  statSync,
 } from 'node:fs';
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readProcFile } from '../../proc-file.js';
 import { OpenFile, syncDirectory } from '../blobs/open-file.js';
+import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import type { DiskCallback, LogDisk, LogFile, LogProgress } from './log-disk.js';
+import { ReserveFile } from './reserve-file.js';
 
 /**
  * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
@@ -92,12 +95,14 @@ export class DirectoryDisk implements LogDisk {
    */
   readonly progress: LogProgress | undefined;
   private progressWrite = Promise.resolve();
+  private readonly reserveFile: ReserveFile;
 
   /** Opens a log directory. Set `isReadOnly` to inspect the log of a running node. */
   constructor(
     private readonly directory: string,
     private readonly options: { readonly isReadOnly: boolean } = { isReadOnly: false },
   ) {
+    this.reserveFile = new ReserveFile(join(directory, '..', 'log.reserve'));
     this.progress = readProgress(listDirectory(join(directory, '..', PROGRESS_DIRECTORY)));
   }
 
@@ -111,7 +116,19 @@ export class DirectoryDisk implements LogDisk {
 
   create(name: string): LogFile {
     ensureDirectory(this.directory);
-    return this.openFile(`${name}${UNCOMMITTED_SUFFIX}`, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
+    const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
+    try {
+      return this.openFile(name, flags, UNCOMMITTED_SUFFIX);
+    } catch (error) {
+      if (!isDiskFullError(error)) throw error;
+      // Some file systems cannot even create an empty file when they are full.
+      this.reserveFile.release();
+      return this.openFile(name, flags, UNCOMMITTED_SUFFIX);
+    }
+  }
+
+  reserve(bytes: number, onDone: () => void): void {
+    settle(this.reserveFile.resize(bytes), onDone);
   }
 
   commit(name: string, onDone: DiskCallback): void {
@@ -145,8 +162,9 @@ export class DirectoryDisk implements LogDisk {
     await syncDirectory(join(this.directory, '..'));
   }
 
-  private openFile(name: string, flags: number): LogFile {
-    return new DirectoryFile(openSync(join(this.directory, name), flags, 0o600), (ms) => this.onSync(ms));
+  private openFile(name: string, flags: number, suffix = ''): LogFile {
+    const path = join(this.directory, name);
+    return new DirectoryFile(path, openSync(path + suffix, flags, 0o600), (ms) => this.onSync(ms));
   }
 }
 
@@ -180,7 +198,8 @@ function readProgress(names: readonly string[]): LogProgress | undefined {
 
 /** Renames the progress marker to `name`, or creates the marker if there is none. Removes any other markers. */
 async function writeProgress(directory: string, name: string): Promise<void> {
-  ensureDirectory(directory);
+  // The parent is not created, because a data directory that was deleted must not reappear.
+  if (!existsSync(directory)) await mkdir(directory);
   const [first, ...others] = (await readdir(directory)).filter((each) => each !== name);
   if (first === undefined) await writeFile(join(directory, name), '');
   else await rename(join(directory, first), join(directory, name));
@@ -193,6 +212,8 @@ class DirectoryFile implements LogFile {
   private readonly file: OpenFile;
 
   constructor(
+    /** Path of the file once it is committed. */
+    private readonly path: string,
     private readonly fd: number,
     private readonly onSync: (ms: number) => void,
   ) {
@@ -225,6 +246,15 @@ class DirectoryFile implements LogFile {
       this.file.sync().finally(() => this.onSync(performance.now() - start)),
       onDone,
     );
+  }
+
+  checkPresent(minBytes: number): void {
+    const options = { bigint: true, throwIfNoEntry: false } as const;
+    // This order also finds a file that is committed between the two calls.
+    const found = statSync(this.path + UNCOMMITTED_SUFFIX, options) ?? statSync(this.path, options);
+    if (found === undefined) throw new Error(`${this.path} was deleted or moved while the node was running`);
+    if (found.ino !== fstatSync(this.fd, { bigint: true }).ino || found.size < minBytes)
+      throw new Error(`${this.path} was replaced while the node was running`);
   }
 
   close(): void {

@@ -38,6 +38,11 @@ export interface LogDisk {
    * that the log was overwritten with an old backup.
    */
   recordProgress?(progress: LogProgress, onDone: () => void): void;
+  /**
+   * Sets aside up to `bytes` of disk space in total, which writes cannot use. A size of 0 releases the space before the
+   * call returns. Errors are ignored.
+   */
+  reserve?(bytes: number, onDone: () => void): void;
 }
 
 /** A high-water mark of a log. */
@@ -65,6 +70,8 @@ export interface LogFile {
   write(at: number, bytes: Uint8Array, onDone: DiskCallback): void;
   /** Makes all completed writes durable, so that they survive a power failure. */
   sync(onDone: DiskCallback): void;
+  /** Throws if another program has deleted, moved or replaced the file, or has truncated it below `minBytes`. */
+  checkPresent?(minBytes: number): void;
   /** Closes the file after all pending operations have finished. */
   close(): void;
 }

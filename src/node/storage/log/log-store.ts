@@ -9,14 +9,14 @@
 //
 // The store is in one of three states:
 // - Healthy: groups are written in order, one at a time.
-// - Full (`full` is set): the disk has no space. Groups wait in memory until a retry succeeds.
+// - Full (`full` is set): disk space or file descriptors have run out. Groups wait in memory until a retry succeeds.
 // - Failed (`failure` is set): any other disk error occurred. This state is permanent, because the contents of the disk
 //   are unknown after a failed sync.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import type { SyncMode } from '../../sync-mode.js';
-import { isDiskFullError } from '../disk-full.js';
+import { isDiskFullError, isTemporaryError } from '../disk-full.js';
 import type { LogDisk, LogFile } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,
@@ -65,7 +65,7 @@ const NO_METADATA: readonly MetadataRecord[] = [];
  * starts writing them.
  *
  * After a disk error, the store writes nothing more and reports nothing more as saved. A full disk is the exception,
- * because the host can retry the buffered writes with `flush(true)`.
+ * because the host can retry the buffered writes with `maintain`.
  */
 export class LogStore {
   /**
@@ -121,6 +121,8 @@ export class LogStore {
     this.state = contents.state;
     this.segments = new SegmentList(disk, options.retention, contents);
     this.dataLossReason = contents.dataLossReason;
+    // The node cannot start before it has saved a new incarnation.
+    if (this.dataLossReason !== undefined) disk.reserve?.(0, () => {});
     this.resume(contents);
     this.setMetadata(SHUTDOWN_STATE_KEY, `${options.sync} ${disk.bootId}`);
   }
@@ -226,6 +228,23 @@ export class LogStore {
     else waiters?.push({ onSaved, waitsIfFull });
   }
 
+  /**
+   * Does the work that must not depend on traffic: checks that the log still exists, applies the retention limits, and
+   * retries the writes to a full disk. The host must call this method periodically, each time after `onDone`.
+   */
+  maintain(onDone: () => void): void {
+    this.checkPresent();
+    // Finish the newest segment if it is old, because retention deletes only finished segments.
+    if (this.isClosing || this.nextGroup() === undefined) return onDone();
+    const needsReserve = this.removeOld() && this.full !== undefined;
+    const retry = (): void => {
+      if (!this.isClosing) this.flush(true);
+      onDone();
+    };
+    if (this.disk.reserve === undefined) retry();
+    else this.disk.reserve(needsReserve ? 0 : 2 * (SMALL_SEGMENT_BYTES + this.snapshotBytes), retry);
+  }
+
   /** Syncs all written data. Needed only in the sync mode `interval`. */
   sync(): void {
     this.isSyncRequested = true;
@@ -278,7 +297,7 @@ export class LogStore {
    */
   private nextGroup(): RecordGroup | undefined {
     const { openGroup, segments } = this;
-    if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.options.now))
+    if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.end, this.options.now))
       this.beginSegment();
     return this.failure === undefined ? this.openGroup : undefined;
   }
@@ -289,11 +308,26 @@ export class LogStore {
     this.openGroup = group;
   }
 
+  /** Fails if the segment that is being written is no longer in the log directory. Writes to it would still succeed. */
+  private checkPresent(): void {
+    const [group] = this.groups;
+    try {
+      if (this.failure === undefined) group?.segment.file.checkPresent?.(group.at);
+    } catch (error) {
+      this.fail(error as Error);
+    }
+  }
+
+  private removeOld(): boolean {
+    return this.segments.removeOld(this.groups.at(-1)?.end ?? 0, this.options.now(), this);
+  }
+
   /** Starts a new segment with a snapshot of the current state. */
   private beginSegment(): void {
+    this.checkPresent();
     if (this.failure !== undefined) return;
     const last = this.groups.at(-1);
-    const [number, at, salt] = [this.segments.takeNumber(), this.options.now(), this.options.random()];
+    const [number, at, salt] = [this.segments.nextNumber, this.options.now(), this.options.random()];
     const header = new Uint8Array(FILE_HEADER_BYTES);
     writeFileHeader(header, salt);
     try {
@@ -310,9 +344,11 @@ export class LogStore {
       this.segments.add({ number, position: this.state.position, at }, last?.end ?? 0);
       this.snapshotBytes = group.size;
       this.open(group);
+      // The previous segment can be deleted once this group is saved, so the group must fit into the reserved space.
+      if (last !== undefined && hasLimit(this.options.retention)) this.open(new RecordGroup(group.segment, group.end));
     } catch (error) {
-      // If there is no space for a new segment, keep appending to the current segment.
-      if (this.openGroup === undefined || !isDiskFullError(error)) this.fail(error as Error);
+      // If there is no space or no descriptor for a new segment, keep appending to the current segment.
+      if (this.openGroup === undefined || !isTemporaryError(error)) this.fail(error as Error);
     }
   }
 
@@ -343,7 +379,7 @@ export class LogStore {
     this.savedEnd = group.endPosition;
     this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
-    this.segments.removeOld(group.segment.number, this.groups.at(-1)?.end ?? 0, this.options.now(), this);
+    this.removeOld();
     for (const { onSaved } of group.waiters) onSaved(undefined);
     this.flush();
   }
@@ -360,11 +396,13 @@ export class LogStore {
    *   earlier groups.
    */
   private onDiskError(error: Error, canRepeat: boolean): void {
-    if (!isDiskFullError(error) || !canRepeat || this.isClosing) return this.fail(error);
+    if (!isTemporaryError(error) || !canRepeat || this.isClosing) return this.fail(error);
     this.isWriting = false;
     this.full = new PeersterError(
       'DISK_FAILED',
-      `cannot write the log because the disk is full (${error.message}); free up disk space`,
+      isDiskFullError(error)
+        ? `cannot write the log because the disk is full (${error.message}); free up disk space`
+        : `cannot write the log because no file descriptor is available (${error.message}); close connections or raise the limit on open files`,
     );
     this.full.cause = error;
     for (const { waiters } of this.groups) {
@@ -511,6 +549,13 @@ export interface Retention {
   readonly age?: number | undefined;
 }
 
+/** Returns whether retention ever deletes messages. */
+export function hasLimit({ bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY }: Retention): boolean {
+  return Number.isFinite(bytes) || Number.isFinite(age);
+}
+
+/** Size of a segment that the reserved disk space can always complete. */
+const SMALL_SEGMENT_BYTES = 131_072;
 /** Default size at which a new segment is started. */
 const DEFAULT_SEGMENT_BYTES = 33_554_432;
 /**
@@ -538,7 +583,11 @@ class SegmentList {
    */
   private isDirectorySynced = false;
   private onClosed: (() => void) | undefined;
-  private lastNumber: number;
+  /**
+   * Size limit that lets an age limit free a full disk. A segment can be deleted only after all of its records are
+   * written, so it must fit into the space of the segments before it, or into the reserved space.
+   */
+  private completableBytes = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly disk: LogDisk,
@@ -547,7 +596,7 @@ class SegmentList {
   ) {
     this.lastSaved = { number: last?.number ?? 0, end: last?.at ?? 0 };
     this.segments = [...segments];
-    this.lastNumber = segments.at(-1)?.number ?? 0;
+    this.updateCompletableBytes();
   }
 
   get saved(): readonly SegmentInfo[] {
@@ -562,8 +611,8 @@ class SegmentList {
     return this.segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  takeNumber(): number {
-    return ++this.lastNumber;
+  get nextNumber(): number {
+    return (this.segments.at(-1)?.number ?? 0) + 1;
   }
 
   /** Registers a new segment, and records `previousBytes` as the final size of the preceding segment. */
@@ -573,37 +622,47 @@ class SegmentList {
     this.segments.push({ ...segment, bytes: 0, end: 0 });
   }
 
-  /** Returns whether the newest segment has reached its size or age limit. */
-  isFull(bytes: number, snapshotBytes: number, now: () => number): boolean {
+  /** Returns whether the newest segment has reached its size limit, or has messages and has reached its age limit. */
+  isFull(bytes: number, snapshotBytes: number, endPosition: number, now: () => number): boolean {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
     const limit = Math.max(
       MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes,
-      Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS),
+      Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS, this.completableBytes),
     );
-    const createdAt = this.segments.at(-1)?.at ?? Number.POSITIVE_INFINITY;
-    return bytes >= limit || (age !== undefined && now() - createdAt >= age / MIN_RETAINED_SEGMENTS);
+    if (bytes >= limit) return true;
+    const { position, at } = this.segments.at(-1) as SegmentInfo;
+    return age !== undefined && position < endPosition && now() - at >= age / MIN_RETAINED_SEGMENTS;
   }
 
   /**
    * Deletes the segments that exceed the retention limits.
    *
-   * @param saved Number of the newest segment that is on disk.
    * @param newestBytes Size of the newest segment.
+   * @returns Whether the oldest segment remains only because the start of the next segment is not saved yet.
    */
-  removeOld(
-    saved: number,
-    newestBytes: number,
-    now: number,
-    store: Pick<LogStore, 'getFirstKeptPosition' | 'onRemoving'>,
-  ): void {
+  removeOld(newestBytes: number, now: number, store: Pick<LogStore, 'getFirstKeptPosition' | 'onRemoving'>): boolean {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
-    for (let next = this.segments[1]; next !== undefined && next.number <= saved; next = this.segments[1]) {
+    let isWaiting = false;
+    for (let next = this.segments[1]; next !== undefined; next = this.segments[1]) {
       if (this.finishedBytes + newestBytes <= bytes && now - next.at <= age) break;
+      isWaiting = next.number > this.lastSaved.number;
+      if (isWaiting) break;
       if (store.getFirstKeptPosition() < next.position) break;
       store.onRemoving(this.segments[0] as SegmentInfo, next.position);
       this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
     }
+    this.updateCompletableBytes();
     this.removeNext();
+    return isWaiting && !this.isRemoving;
+  }
+
+  private updateCompletableBytes(): void {
+    if (this.retention.age === undefined) return;
+    const saved = this.segments.reduce(
+      (sum, { number, bytes }) => sum + (number < this.lastSaved.number ? bytes : 0),
+      0,
+    );
+    this.completableBytes = Math.max(SMALL_SEGMENT_BYTES, saved / 2);
   }
 
   /** Calls `onClosed` when pending deletions have finished or failed. Another process can then open the log safely. */

@@ -61,6 +61,7 @@ export class TestLogDisk implements LogDisk {
     this.enqueue(() => {
       const file = this.files.get(name);
       this.files.delete(name);
+      this.freeBytes += file?.bytes.length ?? 0;
       if (file !== undefined) this.removed.set(name, file);
       this.enqueue(() => this.syncDirectory(onDone));
     });
