@@ -1,5 +1,5 @@
 // The library's gossip node, which runs in the caller's process on a real UDP socket. Its methods mirror those of the
-// gRPC client (clients/typescript/src/node.ts) and throw the same error type, but queries are synchronous.
+// gRPC client (clients/typescript/src/node.ts) and throw the same error type, but most queries are synchronous.
 
 import { formatObject, INSPECT } from '../../clients/typescript/src/inspect.js';
 import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
@@ -19,10 +19,10 @@ import {
 } from '../core/protocol/content.js';
 import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
+import { LIMITS } from '../core/protocol/limits.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
 import { clusterRequiredError, validateAttribute } from '../core/protocol/validation.js';
-import type { MessageLog } from '../core/rumors/log.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { withBackpressure } from '../node/control/backpressure.js';
@@ -31,7 +31,7 @@ import { checkDrainReport } from '../node/control/drain-report.js';
 import { followSearch } from '../node/control/follow-files.js';
 import { forceLeave, requireMembership, updateTags } from '../node/control/membership.js';
 import { listVersionVector } from '../node/control/version-vector.js';
-import { type EntryFilter, readEntry, type VisibleEntry } from '../node/log-reader.js';
+import { isTruncated, LogReader, readEntry, scanLog, type VisibleEntry } from '../node/log-reader.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
@@ -110,8 +110,11 @@ export interface SearchOptions {
 export interface Message extends OptionalAttributes {
   /** Position in the log, starting at 1. */
   readonly offset: number;
-  /** Whether the entry is a rumor, a simple message, a private message or a gap. */
-  readonly kind: LogEntryKind;
+  /**
+   * Whether the entry is a rumor, a simple message, a private message or a gap. `truncated` is a notice that retention
+   * has deleted the entries up to `offset`. It has no origin and no text.
+   */
+  readonly kind: LogEntryKind | 'truncated';
   /** Name of the node that published the message. */
   readonly origin: string;
   /** In a cluster, the run of the origin that published the rumor. IDs restart at 1 in each epoch. */
@@ -263,21 +266,23 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Returns the messages in the log, oldest first.
+   * Yields the messages that are in the log at the time of this call, oldest first.
    *
-   * @param from - Offset of the first message. Default: the oldest message that the node retains.
-   * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node has discarded the message at `from`.
+   * @param from - Offset of the first message. Default: the oldest message that the node retains, preceded by
+   *   an entry of kind `truncated` if retention has deleted older messages.
+   * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node has discarded a message before the caller reads it,
+   *   or `CLOSED`.
    */
-  messages(from?: number): Message[] {
-    const log = this.udp.query((node) => node.log);
-    const start = from === undefined ? log.oldest : from - 1;
-    const count = Math.max(0, log.end - start);
-    return Array.from({ length: count }, (_, index) => this.messageAt(log, start + index) ?? []).flat();
+  messages(from?: number): AsyncGenerator<Message, void> {
+    return this.follow(
+      from ?? 'beginning',
+      this.udp.query(({ log }) => log.end),
+    );
   }
 
   /**
-   * Yields each message exactly once, in log order, until the node closes. The start position is fixed at the time of
-   * this call.
+   * Yields each message exactly once, in log order, until the node closes. New messages count from the time of this
+   * call. A watch from the beginning starts with an entry of kind `truncated` if retention has deleted messages.
    *
    * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node discards messages before the caller reads them.
    */
@@ -288,8 +293,7 @@ export class EmbeddedNode implements AsyncDisposable {
         if (cluster === undefined) throw clusterRequiredError();
         validateAttribute('topic', topic);
       });
-    const start = from === 'now' ? log.end : from === 'beginning' ? log.oldest : from - 1;
-    return this.follow(log, start, topic || undefined, signal);
+    return this.follow(from === 'now' ? log.end + 1 : from, Number.POSITIVE_INFINITY, topic || undefined, signal);
   }
 
   /** Returns the routing table, which has the next hop for each known destination. */
@@ -508,35 +512,39 @@ export class EmbeddedNode implements AsyncDisposable {
     await this.udp.storage?.saved();
   }
 
-  /** Yields log entries from `start`. The generator stores only its position, so a slow reader uses no extra memory. */
+  /** Yields the entries from one offset to another. A slow reader holds one batch of entries at most. */
   private async *follow(
-    log: MessageLog,
-    start: number,
-    topic: string | undefined,
-    signal: AbortSignal | undefined,
+    from: number | 'beginning',
+    last: number,
+    topic?: string,
+    signal?: AbortSignal,
   ): AsyncGenerator<Message, void> {
-    const waiter = this.notifier.register(signal);
+    const log = this.udp.query((node) => node.log);
+    const source = { log, control: this.udp, notifier: this.notifier };
+    const reader = new LogReader(source, from === 'beginning' ? log.oldest : from - 1, signal);
+    const query = { filter: { topic }, messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes };
     try {
-      for (let position = start; signal?.aborted !== true; ) {
-        if (position < log.end) {
-          if (position >= log.oldest) position = log.seek(position, { topic });
-          const message = position < log.end ? this.messageAt(log, position++, { topic }) : undefined;
-          if (message !== undefined) yield message;
-        } else if (this.closing.aborted) return;
-        else await waiter.wait();
+      if (from === 'beginning' && isTruncated(log, query.filter)) yield this.describeTruncation(log.oldest);
+      while (reader.position < last && !signal?.aborted) {
+        if (reader.canRead) {
+          const { found } = await reader.read((position) => scanLog(log, position, query));
+          for (const entry of found) if (entry.position < last && !signal?.aborted) yield this.toMessage(entry);
+        } else if (!this.closing.aborted) await reader.waiter.wait();
+        else if (Number.isFinite(last)) throw this.closing.reason;
+        else return;
       }
+    } catch (error) {
+      throwPublicError(error);
     } finally {
-      this.notifier.unregister(waiter);
+      reader.close();
     }
   }
 
-  /** Returns the message at a log position, or undefined if the entry is hidden or does not match the filter. */
-  private messageAt(log: MessageLog, position: number, filter?: EntryFilter): Message | undefined {
-    const entry = withPublicErrors(() => readEntry(log, position, filter));
-    return entry && this.toMessage(entry);
+  private describeTruncation(oldest: number): Message {
+    return this.toMessage({ position: oldest - 1, kind: 'truncated', origin: '', id: 0, at: this.udp.clock.now() });
   }
 
-  private toMessage(entry: VisibleEntry): Message {
+  private toMessage(entry: MessageFields): Message {
     const { position, kind, origin, id, content, gap, destination, receivedFrom, at } = entry;
     const { text, data, ...attributes } = toPublicContent(content);
     return {
@@ -577,6 +585,11 @@ export function resolveSettings(overrides: Partial<Record<string, number | boole
 function addressOf(peer: NodeOrAddress): string {
   return typeof peer === 'string' ? peer : peer.gossipAddress;
 }
+
+/** A log entry, or a notice that has only some of an entry's fields. */
+type MessageFields = Partial<Omit<VisibleEntry, 'kind'>> &
+  Pick<VisibleEntry, 'position' | 'origin' | 'id' | 'at'> &
+  Pick<Message, 'kind'>;
 
 type OptionalAttributes = Readonly<Record<AttributeName, string | undefined>>;
 

@@ -1,15 +1,14 @@
 // Builds the WatchRumors responses that carry messages, and shares them between watchers.
 //
-// A response depends only on the log, the filter and the position at which it starts. Watchers with the same filter
-// form a group, whose recent responses are cached by that position. Watchers that are up to date all wake at the same
-// position, so a message is read and encoded once, however many of them there are.
+// A response depends only on the log, the filter and the position at which it starts. Recent responses are cached under
+// that key. Watchers that are up to date all wake at the same position, so a message is read and encoded once per
+// filter, however many watchers there are.
 
-import { setBounded } from '../core/collections.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { MessageLog } from '../core/rumors/log.js';
-import { type EntryFilter, readLog } from '../node/log-reader.js';
+import { type EntryFilter, type ReadProgress, scanLog } from '../node/log-reader.js';
 import { encodeBatchResponse, type MessageContext } from './messages/batch-response.js';
-import { encodeResumeToken, encodeResumeTokenAfter } from './messages/resume-token.js';
+import { encodeResumeTokenAfterPage } from './messages/resume-token.js';
 
 /** The parts of a `ServiceContext` from which responses are built. */
 interface MessageSource extends MessageContext {
@@ -17,22 +16,23 @@ interface MessageSource extends MessageContext {
 }
 
 /** The result of one read of the log for a watcher. */
-interface WatchRead {
+interface WatchRead extends ReadProgress {
   /** The encoded response. Undefined if no scanned entry matched, even though unscanned entries may remain. */
   readonly response: Uint8Array | undefined;
-  /** The position at which the next read starts. */
-  readonly next: number;
   /** Whether the read stopped at a limit. If so, entries that are appended later cannot extend the response. */
   readonly isFull: boolean;
   /** The incarnation of the log, which is part of every resume token. */
   readonly incarnation: string;
 }
 
-/** Maximum number of entries to scan per read, so that a filter that matches few messages does not delay other calls. */
-const MAX_SCANNED_ENTRIES = 8_192;
+/** Maximum number of cached reads in this process, each of which has about `LIMITS.batchBytes` at most. */
+const MAX_CACHED_READS = 64;
 
-/** Number of cached reads per group. It is twice the number of responses that the stream of one watcher buffers. */
-const MAX_CACHED_READS = 32;
+/** Cost of sending a cached response, as a fraction of the cost of a new response. */
+const COPY_COST_FRACTION = 1 / 4;
+
+/** The cached reads of all groups, oldest first, each with a function that removes it from its group. */
+const cachedReads = new Map<WatchRead, () => void>();
 
 /** The watchers of one node, grouped by filter. */
 export class WatchGroups {
@@ -67,7 +67,7 @@ class WatchGroup {
   }
 
   leave(): void {
-    if (--this.watcherCount <= 1) this.cache.clear();
+    if (--this.watcherCount <= 1) for (const position of this.cache.keys()) this.forget(position);
     if (this.watcherCount === 0) this.onEmpty();
   }
 
@@ -75,10 +75,25 @@ class WatchGroup {
   read(position: number): WatchRead {
     const { log, incarnation } = this.source;
     const cached = this.cache.get(position);
-    if (cached?.incarnation === incarnation && (cached.isFull || cached.next === log.end)) return cached;
+    if (cached?.incarnation === incarnation && (cached.isFull || cached.position === log.end)) return cached;
     const read = this.readUncached(position);
-    if (this.watcherCount > 1) setBounded(this.cache, position, read, MAX_CACHED_READS);
+    if (this.watcherCount > 1 && read.position > position) this.remember(position, read);
     return read;
+  }
+
+  private remember(position: number, read: WatchRead): void {
+    // A later watcher must find out for itself whether the next entry is available. It only copies the response.
+    const shared = { ...read, isBlocked: false, bytes: read.bytes * COPY_COST_FRACTION };
+    this.forget(position);
+    this.cache.set(position, shared);
+    cachedReads.set(shared, () => this.forget(position));
+    if (cachedReads.size > MAX_CACHED_READS) cachedReads.values().next().value?.();
+  }
+
+  private forget(position: number): void {
+    const read = this.cache.get(position);
+    if (read !== undefined) cachedReads.delete(read);
+    this.cache.delete(position);
   }
 
   private readUncached(position: number): WatchRead {
@@ -87,14 +102,14 @@ class WatchGroup {
     // A backlog is split at multiples of the batch size, so that watchers that have fallen behind at different
     // positions reach a common position and share responses again.
     const misalignment = log.end - position > batchMessages ? position % batchMessages : 0;
-    const limits = { messages: batchMessages - misalignment, bytes: batchBytes, entries: MAX_SCANNED_ENTRIES };
-    const { found, position: next, hasMore: isFull } = readLog(log, position, this.filter, limits);
-    const last = found.at(-1);
-    if (last === undefined) return { response: undefined, next, isFull, incarnation };
-    const token =
-      last.position + 1 === next
-        ? encodeResumeTokenAfter(last, incarnation)
-        : encodeResumeToken(log, incarnation, next);
-    return { response: encodeBatchResponse(found, token, this.source), next, isFull, incarnation };
+    const page = scanLog(log, position, {
+      filter: this.filter,
+      messages: batchMessages - misalignment,
+      bytes: batchBytes,
+    });
+    const { found, bytes, isBlocked, hasMore: isFull } = page;
+    const token = encodeResumeTokenAfterPage(log, incarnation, page);
+    const response = found.length === 0 ? undefined : encodeBatchResponse(found, token, this.source);
+    return { response, position: page.position, bytes, isBlocked, isFull, incarnation };
   }
 }

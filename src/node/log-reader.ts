@@ -1,11 +1,17 @@
 // Reads the message log on behalf of users. The API, the library, the command line and the testbed all show entries
 // through this file, which hides retries and applies filters.
+//
+// `scanLog` reads what is available without waiting. `LogReader` runs such scans within the work budget of the process,
+// and waits for the entries that must be loaded or repaired. See docs/design/log.md.
 
 import type { Content } from '../core/protocol/content.js';
 import { nodeNameOf } from '../core/protocol/epoch.js';
 import type { Peer } from '../core/protocol/peer.js';
 import type { MessageLog } from '../core/rumors/log.js';
 import type { LogEntry, LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
+import type { ChangeNotifier, Waiter } from './control/change-notifier.js';
+import type { ReadonlyNodeControl } from './control/node-control.js';
+import { WorkQueue } from './work-queue.js';
 
 /** A message or a gap as users see it. */
 export interface VisibleEntry<From = Peer> {
@@ -64,10 +70,14 @@ export interface EntryFilter {
   readonly topic?: string | undefined;
 }
 
-/** Returns the entry at a position if users may see it and it matches the filter. Throws like `MessageLog.at`. */
-export function readEntry(log: MessageLog, position: number, filter?: EntryFilter): VisibleEntry | undefined {
-  const entry = toVisible(log.at(position), position);
-  return entry === undefined || filter === undefined || matches(entry, filter) ? entry : undefined;
+/** Returns an entry that needs no waiting, or undefined if users must not see it. Throws like `MessageLog.at`. */
+export function readEntry(log: MessageLog, position: number): VisibleEntry | undefined {
+  return toVisible(log.read(position) ?? log.at(position), position);
+}
+
+/** Returns whether retention may have deleted an entry that a reader of the whole log would have received. */
+export function isTruncated(log: MessageLog, filter: EntryFilter = {}): boolean {
+  return log.mayHaveDeleted(0, filter);
 }
 
 function matches(entry: VisibleEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
@@ -83,44 +93,257 @@ export interface ReadLimits {
   readonly messages: number;
   /** The read ends once the `responseSize` of the returned entries has reached this many bytes. */
   readonly bytes: number;
-  /** Maximum number of entries to scan, whether or not they match the filter. */
-  readonly entries: number;
 }
 
-export interface LogPage {
-  readonly found: readonly VisibleEntry[];
+/** The outcome of a read that does not wait. */
+export interface ReadProgress {
   /** The position at which the next read continues. */
   readonly position: number;
+  /** Whether the read stopped because the log must first load or repair something at `position`. */
+  readonly isBlocked: boolean;
+  /** Approximate size of the result, in bytes. */
+  readonly bytes: number;
+}
+
+export interface LogPage extends ReadProgress {
+  readonly found: readonly VisibleEntry[];
   /** Whether unscanned entries remain. */
   readonly hasMore: boolean;
 }
 
-/** Scans the log from `start` until a limit is reached. Throws RESUME_TOKEN_EXPIRED if an entry has been evicted. */
-export function readLog(
-  log: MessageLog,
-  start: number,
-  filter: EntryFilter,
-  limits: ReadLimits,
-  isBackward = false,
-): LogPage {
-  const seek = (from: number): number => (isBackward ? log.seekBack(from, filter) : log.seek(from, filter));
+/** The entries that a read returns. */
+export interface LogQuery extends ReadLimits {
+  readonly filter: EntryFilter;
+  /** If true, the read goes from newer to older entries. Deleted entries then end it without an error. */
+  readonly isBackward?: boolean;
+}
+
+/** Maximum number of entries that one scan reads, whether or not they match the filter. */
+const MAX_SCANNED_ENTRIES = 1_024;
+
+/**
+ * Scans the log from `start` until it reaches a limit or an entry that is not available yet. Throws
+ * RESUME_TOKEN_EXPIRED if a matching entry may have been deleted.
+ */
+export function scanLog(log: MessageLog, start: number, query: LogQuery): LogPage {
+  const { filter, isBackward } = query;
   const found: VisibleEntry[] = [];
   let bytes = 0;
-  let position = seek(start);
+  let position = start;
   const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < log.end);
-  for (
-    let scanned = 0;
-    hasMore() && scanned < limits.entries && found.length < limits.messages && bytes < limits.bytes;
-    scanned++
-  ) {
-    const entry = readEntry(log, position, filter);
-    if (entry !== undefined) {
-      found.push(entry);
-      bytes += responseSize(entry);
-    }
-    position = seek(position + (isBackward ? -1 : 1));
+  const toPage = (isBlocked: boolean): LogPage => ({ found, bytes, position, isBlocked, hasMore: hasMore() });
+  for (let scanned = 0; hasMore(); scanned++) {
+    const candidate = isBackward ? log.seekBack(position, filter) : log.seek(position, filter);
+    if (candidate === undefined) return toPage(true);
+    position = candidate;
+    if (!hasMore() || scanned >= MAX_SCANNED_ENTRIES || found.length >= query.messages || bytes >= query.bytes) break;
+    const stored = log.read(position);
+    if (stored === undefined) return toPage(true);
+    const entry = toVisible(stored, position);
+    position += isBackward ? -1 : 1;
+    if (entry === undefined || !matches(entry, filter)) continue;
+    found.push(entry);
+    bytes += responseSize(entry);
   }
-  return { found, position, hasMore: hasMore() };
+  return toPage(false);
+}
+
+/**
+ * Returns the first matching entry at or after `start` without waiting or yielding, for callers in virtual time. If
+ * there is none, `position` is where the next attempt continues. Throws like `scanLog`.
+ */
+export function peekEntry(
+  log: MessageLog,
+  start: number,
+  filter: EntryFilter = {},
+): { readonly entry: VisibleEntry | undefined; readonly position: number } {
+  for (let position = start; ; ) {
+    const page = scanLog(log, position, { filter, messages: 1, bytes: 1 });
+    const [entry] = page.found;
+    position = entry?.position ?? page.position;
+    if (entry !== undefined || page.isBlocked || !page.hasMore) return { entry, position };
+  }
+}
+
+/** The parts of a node that its readers use. */
+export interface LogSource {
+  readonly log: MessageLog;
+  readonly control: Pick<ReadonlyNodeControl, 'clock'>;
+  readonly notifier: ChangeNotifier;
+}
+
+/**
+ * The work budgets that all readers of this process share. Readers of new entries do not queue behind readers of
+ * history. Neither do readers whose page has just been loaded, because the cache could evict it in the meantime.
+ */
+const QUEUES = { tail: new WorkQueue(), loaded: new WorkQueue(), history: new WorkQueue() };
+
+/** One caller's position in a log. The caller must call `close`. */
+export class LogReader {
+  /** Wakes when the node changes or closes, the caller cancels, or a blocked read can continue. */
+  readonly waiter: Waiter;
+  private state: 'reading' | 'blocked' | 'loaded' = 'reading';
+  private cancelWait: (() => void) | undefined;
+  private isAdvancingTime = false;
+
+  constructor(
+    private readonly source: LogSource,
+    public position: number,
+    private readonly signal?: AbortSignal,
+  ) {
+    this.waiter = source.notifier.register(signal);
+  }
+
+  /** Whether a forward read can make progress now. */
+  get canRead(): boolean {
+    return this.state !== 'blocked' && this.position < this.source.log.end;
+  }
+
+  /**
+   * Runs `scan` at the reader's position when the work budget allows, and moves to where it stopped. Virtual time has
+   * no budget, because a reader cannot delay the protocol there.
+   */
+  async read<Result extends ReadProgress>(scan: (position: number) => Result): Promise<Result> {
+    const { log, control } = this.source;
+    const job = (): Result => this.advance(scan(this.position));
+    if (control.clock.isVirtual) return job();
+    if (this.position >= log.tailStart) return QUEUES.tail.run(job);
+    return (this.state === 'loaded' ? QUEUES.loaded : QUEUES.history).run(job);
+  }
+
+  /** Waits while the reader is blocked, and lets virtual time advance. Throws CLOSED or the signal's abort reason. */
+  async unblock(): Promise<void> {
+    const { control, notifier } = this.source;
+    this.isAdvancingTime = this.state === 'blocked';
+    const endWait = this.isAdvancingTime ? control.clock.beginWait() : undefined;
+    try {
+      this.signal?.throwIfAborted();
+      while (this.state === 'blocked') {
+        notifier.checkOpen();
+        await this.waiter.wait();
+        this.signal?.throwIfAborted();
+      }
+    } finally {
+      this.isAdvancingTime = false;
+      endWait?.();
+    }
+  }
+
+  close(): void {
+    this.cancelWait?.();
+    this.source.notifier.unregister(this.waiter);
+  }
+
+  private advance<Result extends ReadProgress>(result: Result): Result {
+    this.position = result.position;
+    this.state = result.isBlocked ? 'blocked' : 'reading';
+    this.cancelWait = result.isBlocked
+      ? this.source.log.whenReadable(this.position, () => this.onReadable())
+      : undefined;
+    return result;
+  }
+
+  private onReadable(): void {
+    this.state = 'loaded';
+    if (this.isAdvancingTime) this.source.control.clock.requestPause?.();
+    this.waiter.wake();
+  }
+}
+
+/** Maximum number of scans per page. A filter that the indexes cannot answer yields short pages instead of slow calls. */
+const MAX_SCANS_PER_PAGE = 256;
+/** Size of all unfinished pages in this process above which `readPage` returns short pages, in bytes. */
+const MAX_UNFINISHED_BYTES = 4_194_304;
+let unfinishedBytes = 0;
+
+/**
+ * Reads a page of entries, and waits for the disk if necessary. The page can be short even though more entries follow.
+ *
+ * @throws RESUME_TOKEN_EXPIRED, CLOSED, or the abort reason of the signal.
+ */
+export async function readPage(
+  source: LogSource,
+  start: number | 'oldest',
+  query: LogQuery,
+  signal?: AbortSignal,
+): Promise<LogPage> {
+  const { log } = source;
+  const reader = new LogReader(source, start === 'oldest' ? log.oldest : start, signal);
+  const found: VisibleEntry[] = [];
+  let bytes = 0;
+  const scan = (position: number): LogPage => {
+    const from = start === 'oldest' && found.length === 0 ? Math.max(position, log.oldest) : position;
+    return scanLog(log, from, { ...query, messages: query.messages - found.length, bytes: query.bytes - bytes });
+  };
+  try {
+    for (let scans = 1; ; scans++) {
+      const part = await reader.read(scan);
+      found.push(...part.found);
+      bytes += part.bytes;
+      unfinishedBytes += part.bytes;
+      const isFull =
+        found.length >= query.messages || bytes >= query.bytes || (bytes > 0 && unfinishedBytes > MAX_UNFINISHED_BYTES);
+      if (isFull || !part.hasMore || (scans >= MAX_SCANS_PER_PAGE && part.position !== start))
+        return { ...part, found, bytes };
+      await reader.unblock();
+    }
+  } finally {
+    unfinishedBytes -= bytes;
+    reader.close();
+  }
+}
+
+/** Waits for the entry at a position, even a hidden one. Returns undefined if it has been deleted. Throws CLOSED. */
+export async function loadEntry(
+  source: LogSource,
+  position: number,
+  signal?: AbortSignal,
+): Promise<LogEntry | undefined> {
+  const { log } = source;
+  const reader = new LogReader(source, position, signal);
+  try {
+    for (; ; await reader.unblock()) {
+      const { entry, isBlocked } = await reader.read(() => {
+        const entry = position < log.oldest ? undefined : log.read(position);
+        return { entry, position, bytes: 0, isBlocked: entry === undefined && position >= log.oldest };
+      });
+      if (!isBlocked) return entry;
+    }
+  } finally {
+    reader.close();
+  }
+}
+
+/** Passes each entry, even a hidden one, to an observer that keeps up with the log. Skips deleted entries. */
+export class LogFollower {
+  private end = 0;
+  private isBlocked = false;
+
+  constructor(
+    private readonly log: MessageLog,
+    public position: number,
+    private readonly onEntry: (entry: LogEntry) => void,
+  ) {}
+
+  /** Reports the entries before `end`: synchronously as far as they are available, and the rest once they are loaded. */
+  advanceTo(end: number): void {
+    const { log } = this;
+    this.end = end;
+    while (!this.isBlocked && (this.position = Math.max(this.position, log.oldest)) < end) {
+      const entry = log.read(this.position);
+      if (entry === undefined) return this.block();
+      this.position++;
+      this.onEntry(entry);
+    }
+  }
+
+  private block(): void {
+    this.isBlocked = true;
+    this.log.whenReadable(this.position, () => {
+      this.isBlocked = false;
+      this.advanceTo(this.end);
+    });
+  }
 }
 
 /** Approximate size of the IDs, times and tokens that accompany a message in an API response, in bytes. */

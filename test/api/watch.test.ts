@@ -40,7 +40,7 @@ test('watchers read each log entry once per filter, and receive only the message
   const watches = origins.map((origin) => stepReader(client.watchRumors({ filter: { origin } })));
   await Promise.all(watches.map((watch) => watch.next()));
   for (const origin of ['bob', 'cid', 'bob']) control.accept(origin, origin);
-  const at = vi.spyOn(control.log, 'at');
+  const at = vi.spyOn(control.log, 'read');
   control.notifyChange();
   const responses = await Promise.all(watches.map((watch) => watch.next()));
   expect(responses.map((response) => messagesOf(response).map(({ offset }) => Number(offset)))).toEqual([
@@ -241,8 +241,8 @@ test('the maximum progress_interval does not overflow the progress timer', async
 test('the server applies backpressure to a stalled watcher and later delivers every message', async () => {
   const control = new FakeControl();
   let furthest = 0;
-  const read = control.log.at.bind(control.log);
-  control.log.at = (position) => read((furthest = Math.max(furthest, position)));
+  const read = control.log.read.bind(control.log);
+  control.log.read = (position) => read((furthest = Math.max(furthest, position)));
   const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));
   await watch.next();

@@ -8,7 +8,7 @@ import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { type LogEntry } from '../../src/core/rumors/log-entry.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
-import { readEntry, readLog } from '../../src/node/log-reader.js';
+import { readEntry, scanLog } from '../../src/node/log-reader.js';
 import { LineFormatter } from '../../src/node/logging/line-formatter.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
@@ -76,8 +76,8 @@ describe('a node that receives content', () => {
     expect([0, 1, 2].map((position) => readEntry(log, position)?.id)).toEqual([1, undefined, 3]);
     const limits = { messages: 2, bytes: Infinity, entries: Infinity };
     for (const filter of [{}, { kind: 'rumor' }, { origin: 'Ann' }, { topic: 'x' }] as const) {
-      expect(readLog(log, 0, filter, limits).found.map(({ id }) => id)).toEqual([1, 3]);
-      expect(readLog(log, 2, filter, limits, true).found.map(({ id }) => id)).toEqual([3, 1]);
+      expect(scanLog(log, 0, { filter, ...limits }).found.map(({ id }) => id)).toEqual([1, 3]);
+      expect(scanLog(log, 2, { filter, ...limits, isBackward: true }).found.map(({ id }) => id)).toEqual([3, 1]);
     }
   });
 });

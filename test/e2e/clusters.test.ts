@@ -5,6 +5,7 @@ import { startNetwork } from '../../clients/typescript/src/testing/start.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { startNode } from '../api/embedded-node/test-nodes.js';
+import { toArray } from '../support/messages.js';
 import { openNetwork, writeNetworkFile } from '../support/open-network.js';
 import { runCommand } from '../support/run-command.js';
 import { runScenarioOnce } from '../support/scenarios.js';
@@ -27,7 +28,7 @@ describe('a node with a cluster name', () => {
     await expect.poll(status).toMatch(/^Cluster: +red$.*^Messages: +1\nReplication: +no stalls$/ms);
     await expect.poll(() => warnings.join()).toContain('start this node with --cluster=red');
     await expect.poll(() => warnings.join()).toContain('start the sender with --cluster=red');
-    expect(plain.messages()).toEqual([]);
+    expect(await toArray(plain.messages())).toEqual([]);
   });
 
   test.for([
@@ -40,7 +41,9 @@ describe('a node with a cluster name', () => {
     await node.send('kept');
     await node.close();
     await expect(startNode('A', { cluster: second, directories })).rejects.toThrow(error);
-    expect((await startNode('A', { cluster: first, directories })).messages()).toMatchObject([{ text: 'kept' }]);
+    expect(await toArray((await startNode('A', { cluster: first, directories })).messages())).toMatchObject([
+      { text: 'kept' },
+    ]);
   });
 
   test.for([

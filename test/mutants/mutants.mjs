@@ -81,7 +81,8 @@ export const MUTANTS = [
     name: 'resumed-watch-repeats-message',
     file: 'src/api/watch-responses.ts',
     find: 'encodeBatchResponse(found, token, this.source)',
-    replace: 'encodeBatchResponse(found, encodeResumeToken(log, incarnation, next - 1), this.source)',
+    replace:
+      'encodeBatchResponse(found, encodeResumeTokenAfterPage(log, incarnation, { ...page, found: [], position }), this.source)',
     testFile: 'test/api/watch.test.ts',
   },
 

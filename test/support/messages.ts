@@ -32,3 +32,10 @@ export function entryAt(log: MessageLog, position: number): VisibleEntry & { rea
   if (entry === undefined) throw new Error(`the log entry at position ${position} is a retry`);
   return { ...entry, text: textOf(entry) };
 }
+
+/** Reads a finite stream of messages to its end. */
+export async function toArray<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}

@@ -2,13 +2,14 @@
 //
 // A token has 17 base-64 digits: 7 for the position in the log, 5 for a checksum of the preceding entry, and 5 for a
 // hash of the log's incarnation. The checksum and the hash detect a token from a different log, for example after a
-// restart without a data directory or after a restore from a backup.
+// restart without a data directory or after a restore from a backup. Creating a token never reads the disk, so a
+// token has no checksum if the preceding entry is not at hand.
 
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { MessageLog } from '../../core/rumors/log.js';
-import { summarize } from '../../core/rumors/log-entry.js';
-import type { VisibleEntry } from '../../node/log-reader.js';
+import { type LogEntry, type SkippedRange, summarize } from '../../core/rumors/log-entry.js';
+import { type LogPage, type LogSource, loadEntry, type VisibleEntry } from '../../node/log-reader.js';
 import { readText } from '../../wire/protobuf.js';
 
 /** A sequence of consecutively numbered entries, such as a node's message log or a network's event log. */
@@ -39,9 +40,17 @@ const tokenBuffer = new Uint8Array(RESUME_TOKEN_BYTES);
 /**
  * Returns the resume token for a client that has read all entries before `position`. The token is valid for any method
  * and filter that reads the same log.
+ *
+ * @param previous The entry before `position`, if the caller has read it.
  */
-export function encodeResumeToken(log: NumberedLog, incarnation: string, position: number): string {
-  writeToken(tokenBuffer, 0, position, checksumAt(log, position - 1), incarnation);
+export function encodeResumeToken(
+  log: NumberedLog,
+  incarnation: string,
+  position: number,
+  previous?: LogEntry,
+): string {
+  const isInTail = log instanceof MessageLog && position > log.tailStart;
+  writeToken(tokenBuffer, 0, position, checksumOfEntry(isInTail ? log.at(position - 1) : previous), incarnation);
   return readText(tokenBuffer, 0, RESUME_TOKEN_BYTES);
 }
 
@@ -51,6 +60,18 @@ export function encodeResumeTokenAfter(entry: VisibleEntry, incarnation: string)
   return readText(tokenBuffer, 0, RESUME_TOKEN_BYTES);
 }
 
+/** Returns the token that continues a forward read. It has a checksum unless the page is empty and old. */
+export function encodeResumeTokenAfterPage(
+  log: MessageLog,
+  incarnation: string,
+  { found, position }: Pick<LogPage, 'found' | 'position'>,
+): string {
+  const last = found.at(-1);
+  return last === undefined || position > log.tailStart
+    ? encodeResumeToken(log, incarnation, position)
+    : encodeResumeTokenAfter(last, incarnation);
+}
+
 /** Writes the characters of `encodeResumeTokenAfter` to a buffer. This must be fast because every message has a token. */
 export function writeResumeTokenAfter(
   target: Uint8Array,
@@ -58,7 +79,8 @@ export function writeResumeTokenAfter(
   { position, origin, id, content, gap }: VisibleEntry,
   incarnation: string,
 ): void {
-  writeToken(target, offset, position + 1, checksumOf(origin, id, content?.payload ?? gap?.reason ?? ''), incarnation);
+  const checksum = gap === undefined ? checksumOf(origin, id, content?.payload ?? '') : checksumOfGap(origin, gap);
+  writeToken(target, offset, position + 1, checksum, incarnation);
 }
 
 function writeToken(target: Uint8Array, offset: number, position: number, checksum: number, incarnation: string): void {
@@ -93,18 +115,14 @@ function read(token: string, from: number, to: number): number {
  */
 export function resolveResumeToken(token: string, log: NumberedLog, incarnation: string): StartPosition {
   const start = decodeResumeToken(token, log, incarnation);
-  if (start.position < log.oldest)
-    throw tokenExpiredError(
-      'resume_token has expired: the next message is no longer in the log; omit the token to receive only new messages, or set from_beginning instead to start at the oldest message',
-      log,
-    );
+  if (start.position < log.oldest) throw watchExpiredError(log);
   return start;
 }
 
 /**
  * Decodes a resume token, even if the log no longer retains its position. The token belongs to a different log if the
  * incarnation differs, the position is past the end, or the preceding entry has changed. The last two cases occur after
- * a restore from a backup.
+ * a restore from a backup. The entry is compared only if it is available without waiting.
  */
 export function decodeResumeToken(
   token: string,
@@ -115,17 +133,44 @@ export function decodeResumeToken(
   if (!/^[\w~]{17}$/.test(token))
     throw invalidRequest(`invalid ${field}: must be a token returned by this API; omit it to start over`);
   const position = decodePosition(token);
-  const checksum = read(token, POSITION_END, CHECKSUM_END);
-  if (decodeIncarnationHash(token) !== hashIncarnation(incarnation) || position > log.end)
-    return { position: log.oldest, logReset: true };
-  const isDifferentLog =
-    checksum !== NO_CHECKSUM && position > log.oldest && checksum !== checksumAt(log, position - 1);
-  return isDifferentLog ? { position: log.oldest, logReset: true } : { position, logReset: false };
+  const isSameLog =
+    decodeIncarnationHash(token) === hashIncarnation(incarnation) &&
+    position <= log.end &&
+    canFollow(token, log instanceof MessageLog && position > log.oldest ? log.read(position - 1) : undefined);
+  return isSameLog ? { position, logReset: false } : { position: log.oldest, logReset: true };
+}
+
+/** Like `decodeResumeToken`, but waits for the preceding entry. Also throws CLOSED or the signal's abort reason. */
+export async function verifyResumeToken(
+  token: string,
+  source: LogSource & { readonly incarnation: string },
+  signal: AbortSignal,
+  field?: string,
+): Promise<StartPosition> {
+  const { log, incarnation } = source;
+  // Passing only the bounds leaves the read to `loadEntry`, which keeps to the work budget.
+  const start = decodeResumeToken(token, { oldest: log.oldest, end: log.end }, incarnation, field);
+  if (start.logReset || canFollow(token, await loadEntry(source, start.position - 1, signal))) return start;
+  return { position: log.oldest, logReset: true };
+}
+
+/** Returns false if the checksum of a token proves that it was created after a different entry. */
+function canFollow(token: string, previous: LogEntry | undefined): boolean {
+  const [expected, actual] = [read(token, POSITION_END, CHECKSUM_END), checksumOfEntry(previous)];
+  return expected === NO_CHECKSUM || actual === NO_CHECKSUM || expected === actual;
 }
 
 /** Creates a RESUME_TOKEN_EXPIRED error whose `oldestOffset` metadata is the offset of the oldest retained entry. */
 export function tokenExpiredError(message: string, log: NumberedLog): PeersterError {
   return new PeersterError('RESUME_TOKEN_EXPIRED', message, { oldestOffset: String(log.oldest + 1) });
+}
+
+/** Creates the error for a watch that resumes before a deleted entry. */
+export function watchExpiredError(log: NumberedLog): PeersterError {
+  return tokenExpiredError(
+    'resume_token has expired: the next message is no longer in the log; omit the token to receive only new messages, or set from_beginning instead to start at the oldest message',
+    log,
+  );
 }
 
 /** Cached result of `hashIncarnation`, because consecutive messages almost always have the same incarnation. */
@@ -137,20 +182,23 @@ function hashIncarnation(incarnation: string): number {
   return cachedHash.id;
 }
 
-/** Placeholder checksum for a log entry that is no longer retained. */
+/** Placeholder checksum for a log entry whose content is unknown. */
 const NO_CHECKSUM = 0;
 
 /**
- * Returns a nonzero 30-bit checksum of an entry, or `NO_CHECKSUM` if the entry is not retained. Hashing a prefix of the
- * payload is enough because the origin and the ID already distinguish rumors. Only a message log can be restored from a
- * backup, so the entries of other logs all have the same checksum.
+ * Returns a nonzero 30-bit checksum of an entry, or `NO_CHECKSUM`. Hashing a prefix of the payload is enough because the
+ * origin and the ID already distinguish rumors.
  */
-function checksumAt(log: NumberedLog, position: number): number {
-  if (position < log.oldest) return NO_CHECKSUM;
-  if (!(log instanceof MessageLog)) return 1;
-  const entry = log.at(position);
+function checksumOfEntry(entry: LogEntry | undefined): number {
+  if (entry === undefined) return NO_CHECKSUM;
+  if (entry.kind === 'gap') return checksumOfGap(entry.origin, entry.gap);
   const { origin, id } = summarize(entry);
-  return checksumOf(origin, id, entry.kind === 'gap' ? entry.gap.reason : entry.message.content.payload);
+  return checksumOf(origin, id, entry.message.content.payload);
+}
+
+/** A damaged record has no checksum, so that neither the damage nor a later repair invalidates a token. */
+function checksumOfGap(origin: string, { lastId, reason }: SkippedRange): number {
+  return (reason as string) === 'damaged' ? NO_CHECKSUM : checksumOf(origin, lastId, reason);
 }
 
 /** Number of characters or bytes of a payload that the checksum covers. */

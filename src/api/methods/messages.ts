@@ -1,9 +1,9 @@
 // NodeService handlers that read the message log: ListMessages, WatchRumors and AwaitRumors.
 //
 // A watcher's only state is its position in the log. Nothing is buffered per watcher, so a slow client falls behind
-// without using memory, and fails with RESUME_TOKEN_EXPIRED once the log has discarded its position.
+// without using memory, and fails with RESUME_TOKEN_EXPIRED once retention may have deleted a message that it
+// asked for.
 
-import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
@@ -15,14 +15,9 @@ import type {
   WatchRumorsRequest,
 } from '../../gen/peerster/v1/node.js';
 import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
-import {
-  awaitChange,
-  awaitMessagesSaved,
-  awaitVersionVector,
-  type WaitOptions,
-} from '../../node/control/change-notifier.js';
+import { awaitChange, awaitVersionVector, type WaitOptions } from '../../node/control/change-notifier.js';
 import { findFirstUnsavedIds, resolveOrigin } from '../../node/control/version-vector.js';
-import { readLog } from '../../node/log-reader.js';
+import { type EntryFilter, LogReader, readPage } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
@@ -32,17 +27,18 @@ import { toVersionVectorEntry } from '../messages/event-messages.js';
 import { toEntryFilter } from '../messages/log-messages.js';
 import { type PageSizeLimits, resolvePageSize } from '../messages/pages.js';
 import {
-  decodeResumeToken,
-  resolveResumeToken,
+  encodeResumeTokenAfterPage,
   type StartPosition,
   tokenExpiredError,
+  verifyResumeToken,
+  watchExpiredError,
 } from '../messages/resume-token.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
 
 const PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: LIMITS.pageMessages };
 
-/** Maximum number of entries to scan per page. A selective filter yields short pages instead of blocking the node. */
-const MAX_SCANNED_ENTRIES = 65_536;
+/** Maximum time that a listing waits for pending writes, in milliseconds. */
+const MAX_WRITE_WAIT_MS = 250;
 
 /**
  * Returns a page of the log. If the page would be empty and `wait_timeout` is set, waits for a matching message (long
@@ -50,14 +46,12 @@ const MAX_SCANNED_ENTRIES = 65_536;
  */
 export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
-  // A client that was just notified of a new message expects to find that message in the list. In virtual time, waiting
-  // for the disk would change the run, so the calls that wait for a message also wait until it is saved.
-  if (!control.clock.isVirtual) await awaitMessagesSaved(control);
-  let page = readPage(context, request);
+  await awaitPendingWrites(context);
+  let page = await listPage(context, request, call);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
-  const hasMore = (): boolean => {
-    page = readPage(context, { ...request, pageToken: page.resumeToken });
+  const hasMore = async (): Promise<boolean> => {
+    page = await listPage(context, { ...request, pageToken: page.resumeToken }, call);
     return page.messages.length > 0 || page.nextPageToken !== '';
   };
   const wait = { ...toWaitOptions({}, call), timeout: toMilliseconds(request.waitTimeout, 'wait_timeout') };
@@ -65,33 +59,51 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
   return page;
 };
 
-function readPage(context: ReadonlyServiceContext, request: ListMessagesRequest): ListMessagesResponse {
-  const { log, resumeTokenAt } = context;
-  const { newestFirst, pageToken } = request;
+/**
+ * Waits briefly for a healthy disk, because a client that was just notified of a message expects to find it in the list.
+ * In virtual time, the wait would change the run, so the calls that wait for a message also wait until it is saved.
+ */
+async function awaitPendingWrites({ control, notifier, log }: ReadonlyServiceContext): Promise<void> {
+  const { next, durable } = log;
+  const isDone = (): boolean => log.end >= next || durable?.full !== undefined || durable?.isStalled === true;
+  if (control.clock.isVirtual || isDone()) return;
+  await awaitChange(control, notifier, isDone, { timeout: MAX_WRITE_WAIT_MS, signal: undefined });
+}
+
+async function listPage(
+  context: ReadonlyServiceContext,
+  request: ListMessagesRequest,
+  { signal }: CallContext,
+): Promise<ListMessagesResponse> {
+  const { log, incarnation, resumeTokenAt } = context;
+  const { newestFirst: isBackward, pageToken } = request;
   const filter = toEntryFilter(request.filter, context.isInCluster);
-  const limits = {
-    messages: resolvePageSize(request, PAGE_LIMITS),
-    bytes: LIMITS.pageBytes,
-    entries: MAX_SCANNED_ENTRIES,
-  };
-  const start =
-    pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
-  const { found, position, hasMore } = readLog(log, start, filter, limits, newestFirst);
-  return {
-    messages: found.map(context.toMessage),
-    nextPageToken: hasMore ? resumeTokenAt(newestFirst ? position + 2 : position) : '',
-    resumeToken: resumeTokenAt(newestFirst ? Math.max(0, start + 1) : position),
-    explanation: '',
-  };
+  const query = { filter, isBackward, messages: resolvePageSize(request, PAGE_LIMITS), bytes: LIMITS.pageBytes };
+  const resumed = pageToken === '' ? undefined : await startAfter(context, request, filter, signal);
+  const newest = resumed ?? log.end - 1;
+  const page = await readPage(context, isBackward ? newest : (resumed ?? 'oldest'), query, signal);
+  const messages = page.found.map(context.toMessage);
+  const resumeToken = isBackward
+    ? encodeResumeTokenAfterPage(log, incarnation, { found: page.found.slice(0, 1), position: Math.max(0, newest + 1) })
+    : encodeResumeTokenAfterPage(log, incarnation, page);
+  const nextToken = (): string =>
+    isBackward ? (messages.at(-1)?.resumeToken ?? resumeTokenAt(page.position + 2)) : resumeToken;
+  return { messages, nextPageToken: page.hasMore ? nextToken() : '', resumeToken, explanation: '' };
 }
 
 /**
  * Returns the position that follows a page token's message in the direction of reading. When reading backward,
- * discarded entries are not an error; the listing just ends earlier.
+ * deleted entries are not an error; the listing just ends earlier.
  */
-function startAfter(token: string, isBackward: boolean, { log, incarnation }: ReadonlyServiceContext): number {
-  const { position, logReset } = decodeResumeToken(token, log, incarnation, 'page_token');
-  if (!logReset && (isBackward || position >= log.oldest)) return isBackward ? position - 2 : position;
+async function startAfter(
+  context: ReadonlyServiceContext,
+  { pageToken, newestFirst }: ListMessagesRequest,
+  filter: EntryFilter,
+  signal: AbortSignal,
+): Promise<number> {
+  const { log } = context;
+  const { position, logReset } = await verifyResumeToken(pageToken, context, signal, 'page_token');
+  if (!logReset && (newestFirst || !log.mayHaveDeleted(position, filter))) return newestFirst ? position - 2 : position;
   throw tokenExpiredError(
     `page_token has expired: ${logReset ? 'the log was reset' : 'the next message is no longer in the log'}; omit the token to start over`,
     log,
@@ -107,11 +119,19 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
   { signal },
 ) {
   const interval = progressInterval(request);
-  const start = resolveStart(context, request);
+  const { log } = context;
   const filter = toEntryFilter(request.filter, context.isInCluster);
-  let position = start.position;
+  const start =
+    request.resumeToken === ''
+      ? { position: request.fromBeginning ? log.oldest : log.end, logReset: false }
+      : await resumeAfter(context, request.resumeToken, filter, signal);
   const group = context.watchGroups.join(filter);
-  const waiter = context.notifier.register(signal);
+  const reader = new LogReader(context, start.position, signal);
+  const { waiter } = reader;
+  // The client's own token has a checksum even if the preceding entry is not in memory.
+  const currentToken = (): string =>
+    (reader.position === start.position && !start.logReset && request.resumeToken) ||
+    context.resumeTokenAt(reader.position);
   let isProgressDue = false;
   const progressTimer = setInterval(() => {
     isProgressDue = true;
@@ -123,31 +143,29 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     const versionVector = request.resumeToken === '' && !request.fromBeginning ? visibleVersionVector(context) : [];
     yield {
       event: { $case: 'subscribed', value: { logReset: start.logReset, virtualTime: clock.isVirtual, versionVector } },
-      resumeToken: context.resumeTokenAt(position),
+      resumeToken: currentToken(),
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();
-      if (marker?.isDue(position)) {
+      if (marker?.isDue(reader.position)) {
         marker.close();
-        yield { event: { $case: 'caughtUp', value: {} }, resumeToken: context.resumeTokenAt(position) };
+        yield { event: { $case: 'caughtUp', value: {} }, resumeToken: currentToken() };
         continue;
       }
-      let response: Uint8Array | undefined;
-      if (position < context.log.end) ({ response, next: position } = group.read(position));
+      const response = reader.canRead ? (await reader.read((position) => group.read(position))).response : undefined;
       if (response !== undefined || isProgressDue) {
         yield response ?? {
           event: { $case: 'progress', value: { pendingMessage: '', stallDuration: undefined } },
-          resumeToken: context.resumeTokenAt(position),
+          resumeToken: currentToken(),
         };
         isProgressDue = false;
         progressTimer.refresh();
-      } else if (position < context.log.end) await setImmediate();
-      else if (!marker?.isDue(position)) await waiter.wait();
+      } else if (!reader.canRead && !marker?.isDue(reader.position)) await waiter.wait();
     }
   } finally {
     clearInterval(progressTimer);
     marker?.close();
-    context.notifier.unregister(waiter);
+    reader.close();
     group.leave();
   }
 };
@@ -172,12 +190,15 @@ function visibleVersionVector({ control, log }: ReadonlyServiceContext): Version
     );
 }
 
-function resolveStart(
-  { log, incarnation }: ReadonlyServiceContext,
-  { resumeToken, fromBeginning }: WatchRumorsRequest,
-): StartPosition {
-  if (resumeToken !== '') return resolveResumeToken(resumeToken, log, incarnation);
-  return { position: fromBeginning ? log.oldest : log.end, logReset: false };
+async function resumeAfter(
+  context: ReadonlyServiceContext,
+  token: string,
+  filter: EntryFilter,
+  signal: AbortSignal,
+): Promise<StartPosition> {
+  const start = await verifyResumeToken(token, context, signal);
+  if (context.log.mayHaveDeleted(start.position, filter)) throw watchExpiredError(context.log);
+  return start;
 }
 
 /**

@@ -26,8 +26,10 @@ import { awaitRoute } from '../../node/control/await-route.js';
 import { withBackpressure } from '../../node/control/backpressure.js';
 import { awaitChange, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
+import { loadEntry } from '../../node/log-reader.js';
 import { formatOrigin, splitOrigin } from '../../text/origin.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
+import { encodeResumeToken } from '../messages/resume-token.js';
 import { toPrivateText } from '../private-text.js';
 import { IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
@@ -65,7 +67,11 @@ export class MessageSender {
       // Build each response lazily, because there may be thousands and each may require a disk read.
       this.responses.restore(requestId, stored.fingerprint, async () => {
         if (index + 1 < count) throw interruptedBatchError(index + 1, count);
-        return { ...splitOrigin(joinOrigin(origin, epoch)), id, resumeToken: resumeTokenAfter(context, id, position) };
+        return {
+          ...splitOrigin(joinOrigin(origin, epoch)),
+          id,
+          resumeToken: await resumeTokenAfter(context, id, position),
+        };
       });
     }
   }
@@ -333,7 +339,10 @@ function replicasUnavailableError({ neighbors, membership, settings }: Node, min
  * Returns the resume token after a message that was sent before a restart. Salvaging a damaged log renumbers its
  * entries, so if the message is no longer at `position`, the token points to the oldest entry instead.
  */
-function resumeTokenAfter({ log, resumeTokenAt }: ServiceContext, id: number, position: number): string {
-  const isMoved = position >= log.next || (position >= log.oldest && summarize(log.at(position)).id !== id);
-  return resumeTokenAt(isMoved ? log.oldest : position + 1);
+async function resumeTokenAfter(context: ServiceContext, id: number, position: number): Promise<string> {
+  const { log, incarnation, resumeTokenAt } = context;
+  if (position >= log.next) return resumeTokenAt(log.oldest);
+  const entry = await loadEntry(context, position);
+  const isMoved = entry !== undefined && summarize(entry).id !== id;
+  return isMoved ? resumeTokenAt(log.oldest) : encodeResumeToken(log, incarnation, position + 1, entry);
 }

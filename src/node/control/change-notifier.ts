@@ -147,7 +147,7 @@ export async function awaitVersionVector(
  *
  * @throws WRITE_FAILED if the disk has failed.
  */
-export async function awaitMessagesSaved({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
+async function awaitMessagesSaved({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
   await storage?.saved().catch((error: unknown) => {
     if (storage.full === undefined) throw error;
   });
@@ -163,7 +163,7 @@ export async function awaitMessagesSaved({ storage }: Pick<ReadonlyNodeControl, 
 export async function awaitChange(
   control: ReadonlyNodeControl,
   notifier: ChangeNotifier,
-  condition: () => boolean,
+  condition: () => boolean | Promise<boolean>,
   { timeout, signal, armDeadline }: WaitOptions,
 ): Promise<boolean> {
   const waiter = notifier.register(signal);
@@ -174,12 +174,13 @@ export async function awaitChange(
   };
   const cleanups = [control.clock.after(timeout, expire), armDeadline?.(expire), control.clock.beginWait()];
   try {
-    for (; !condition(); await waiter.wait()) {
+    for (; ; await waiter.wait()) {
+      const result = condition();
+      if (typeof result === 'boolean' ? result : await result) return true;
       notifier.checkOpen();
       signal?.throwIfAborted();
       if (hasExpired) return false;
     }
-    return true;
   } finally {
     for (const cleanup of cleanups) cleanup?.();
     notifier.unregister(waiter);

@@ -12,7 +12,7 @@ import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-count
 import type { NodeControl } from '../control/node-control.js';
 import { findReadinessProblem } from '../control/readiness.js';
 import { LIMIT_EFFECTS, type LimitMonitor } from '../limit-monitor.js';
-import { readEntry } from '../log-reader.js';
+import { LogFollower } from '../log-reader.js';
 import type { MetricRegistry, Sample } from './metric-registry.js';
 
 /**
@@ -117,14 +117,12 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   });
   for (const kind of ENTRY_KINDS) for (const source of ['client', 'peer']) countAccepted({ kind, source }, 0);
   const log = control.query((node) => node.log);
-  let counted = log.end;
-  control.onChange(() => {
-    for (counted = Math.max(counted, log.oldest); counted < log.end; counted++) {
-      const entry = readEntry(log, counted);
-      if (entry !== undefined && entry.kind !== 'gap')
-        countAccepted({ kind: entry.kind, source: entry.receivedFrom === undefined ? 'client' : 'peer' });
-    }
+  const follower = new LogFollower(log, log.end, (entry) => {
+    if (entry.kind === 'message')
+      countAccepted({ kind: entry.message.kind, source: entry.receivedFrom === undefined ? 'client' : 'peer' });
   });
+  // Unsaved entries are always in memory, so counting them needs no disk read.
+  control.onChange(() => follower.advanceTo(log.next));
   const countReceived = metrics.manualCounter({
     name: 'peerster_rumors_received_total',
     help: 'Total number of rumors received, including duplicates and excluding route rumors.',

@@ -19,7 +19,7 @@ import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
-import { readEntry } from '../../node/log-reader.js';
+import { peekEntry } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';
@@ -453,15 +453,13 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
       // The node's log was reset, so the client has something to read: messages from the previous log or a new resume
       // token.
       if (start.logReset) return true;
-      const from = scanned.get(log) ?? start.position;
-      scanned.set(log, log.end);
-      for (let position = Math.max(from, log.oldest); position < log.end; position++)
-        if (
-          readEntry(log, position, wanted) !== undefined &&
-          tokens.ageOf(name, engine.time.toWall(log.at(position).at)) >= 0
-        )
-          return true;
-      return false;
+      for (let from = Math.max(scanned.get(log) ?? start.position, log.oldest); ; ) {
+        const { entry, position } = peekEntry(log, from, wanted);
+        scanned.set(log, position);
+        if (entry === undefined) return false;
+        if (tokens.ageOf(name, engine.time.toWall(entry.at)) >= 0) return true;
+        from = position + 1;
+      }
     });
   let hasMessage = false;
   // Remember a positive result, because later evaluations skip the entries that were already scanned.

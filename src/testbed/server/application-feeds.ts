@@ -16,7 +16,7 @@ import { type NodeServiceClient, NodeServiceDefinition } from '../../gen/peerste
 import type { LoopEvent } from '../../gen/peerster/v1alpha/network.js';
 import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
 import type { NodeControl, ReadonlyNodeControl } from '../../node/control/node-control.js';
-import { readEntry, type VisibleEntry } from '../../node/log-reader.js';
+import { peekEntry, type VisibleEntry } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import { VERSION } from '../../version.js';
 import type { Engine } from '../engines/engine.js';
@@ -84,12 +84,9 @@ export class DirectFeed implements ApplicationFeed {
   }
 
   private peekEntry(): VisibleEntry | undefined {
-    const { log } = this.context;
-    for (; this.position < log.end; this.position++) {
-      const entry = readEntry(log, this.position);
-      if (entry !== undefined) return entry;
-    }
-    return undefined;
+    const { entry, position } = peekEntry(this.context.log, this.position);
+    this.position = position;
+    return entry;
   }
 
   private followMembers(control: NodeControl): void {

@@ -29,10 +29,10 @@ import { fromHex, toHex } from '../../core/hashing/hash.js';
 import { MIN_EVIDENCE_AGE_MS } from '../../core/peers/reachability.js';
 import { createContent, textOf } from '../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { summarize } from '../../core/rumors/log-entry.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
+import { readEntry } from '../../node/log-reader.js';
 import type { ParsedLine } from '../../node/logging/line-reader.js';
 import { resolvePathInDirectory } from '../../node/storage/blobs/file-store.js';
 import { HashTreeBuilder } from '../../node/storage/blobs/hash-tree-builder.js';
@@ -167,8 +167,8 @@ async function publish(
 /** Returns the log position after the node's own rumor `id`, or the end of the log if there is no such rumor. */
 function positionAfter({ name, record: { log } }: ExternalNode, id: number): number {
   for (let position = log.end - 1; id > 0 && position >= log.oldest; position--) {
-    const entry = summarize(log.at(position));
-    if (entry.id === id && entry.origin === name) return position + 1;
+    const entry = readEntry(log, position);
+    if (entry?.id === id && entry.origin === name) return position + 1;
   }
   return log.end;
 }

@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/index.js';
+import { toArray } from '../../support/messages.js';
 import { startNode } from './test-nodes.js';
 
 test('a node that restarts with the same seed gets a new epoch, and a retry after the restart is delivered once', async () => {
@@ -19,7 +20,7 @@ test('a node that restarts with the same seed gets a new epoch, and a retry afte
   const [first, second] = [await run('one'), await run('two')];
   expect(first.epoch).toMatch(/^[0-9a-f]{16}$/);
   expect(second.epoch).not.toBe(first.epoch);
-  expect(bob.messages()).toMatchObject([
+  expect(await toArray(bob.messages())).toMatchObject([
     { origin: 'Ann', epoch: first.epoch, id: 1, text: 'pay' },
     { origin: 'Ann', epoch: first.epoch, id: 2, text: 'one' },
     { origin: 'Ann', epoch: second.epoch, id: 2, text: 'two' },

@@ -5,6 +5,7 @@ import type { StrategyFactory } from '../../../src/core/dissemination/strategy.j
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { EmbeddedNode } from '../../../src/index.js';
 import { encode } from '../../../src/wire/codec.js';
+import { toArray } from '../../support/messages.js';
 import { rejectionOf } from '../../support/rejection.js';
 import { startNode } from './test-nodes.js';
 
@@ -69,9 +70,9 @@ describe('EmbeddedNode', () => {
       kind: 'rumor',
     });
     await node.send('two');
-    expect(node.messages().map(({ text }) => text)).toEqual(['one', 'two']);
-    expect(node.messages(2).map(({ offset }) => offset)).toEqual([2]);
-    expect(node.messages(3)).toEqual([]);
+    expect((await toArray(node.messages())).map(({ text }) => text)).toEqual(['one', 'two']);
+    expect((await toArray(node.messages(2))).map(({ offset }) => offset)).toEqual([2]);
+    expect(await toArray(node.messages(3))).toEqual([]);
     expect(node.versionVector()).toEqual({ A: 2 });
   });
 
@@ -81,7 +82,7 @@ describe('EmbeddedNode', () => {
     await b.send('hello');
     await a.awaitRumors({ B: 1 });
     await a.awaitRumors(new Map([['B', 1]]), { timeout: 10_000 });
-    expect(a.messages()[0]).toMatchObject({ origin: 'B', receivedFrom: b.gossipAddress });
+    expect((await toArray(a.messages()))[0]).toMatchObject({ origin: 'B', receivedFrom: b.gossipAddress });
     await expect.poll(() => a.peers()[0]?.name, { timeout: 10_000 }).toBe('B');
     const lastHeard = expect.any(Date) as Date;
     expect(a.peers()).toEqual([
@@ -142,7 +143,9 @@ describe('EmbeddedNode', () => {
     const author = await startNode('D', { peers, strategy: toAll });
     await author.send('to all of you');
     await Promise.all(others.map((node) => node.awaitRumors({ D: 1 })));
-    expect(others.map((node) => node.messages()[0]?.receivedFrom)).toEqual(Array(3).fill(author.gossipAddress));
+    expect(await Promise.all(others.map(async (node) => (await toArray(node.messages()))[0]?.receivedFrom))).toEqual(
+      Array(3).fill(author.gossipAddress),
+    );
   });
 
   test('awaitRumors rejects when its signal is aborted or the node closes', async () => {
@@ -252,7 +255,7 @@ describe('EmbeddedNode', () => {
     await node.close();
     expect(node.closing.aborted).toBe(true);
     expect((await rejectionOf(node.send('late'))).reason).toBe('CLOSED');
-    expect(node.messages()).toEqual([]);
+    expect(await toArray(node.messages())).toEqual([]);
   });
 });
 
@@ -260,5 +263,5 @@ test('send publishes nothing if the destination is empty or its option is misnam
   const node = await startNode('alice');
   await expect(node.send('secret', { to: 'bob' } as never)).rejects.toThrow('unknown option "to"');
   await expect(node.send('secret', { destination: '' })).rejects.toThrow(/name|route/);
-  expect(node.messages()).toEqual([]);
+  expect(await toArray(node.messages())).toEqual([]);
 });

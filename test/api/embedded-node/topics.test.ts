@@ -8,6 +8,7 @@ import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { EventKind, type TraceEvent } from '../../../src/gen/peerster/v1/node.js';
 import type { EmbeddedNode } from '../../../src/index.js';
 import { FakeIo } from '../../cli/fake-io.js';
+import { toArray } from '../../support/messages.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
 
@@ -61,7 +62,7 @@ test('a peer catches up on binary messages from disk, and a backup exports them 
   const sent = await Promise.all(payloads.map((payload) => ann.send(payload, { topic: 't' })));
   const bob = await startNode('Bob', { cluster: 'red', peers: [ann] });
   await bob.awaitMessage(sent[39] as (typeof sent)[number]);
-  expect(bob.messages()).toMatchObject(payloads.map((payload) => ({ data: payload, topic: 't' })));
+  expect(await toArray(bob.messages())).toMatchObject(payloads.map((payload) => ({ data: payload, topic: 't' })));
   await ann.close();
   for (const argv of [
     ['compact', data],
@@ -134,7 +135,7 @@ test('a node refuses invalid content and publishes nothing', async () => {
   await expect(client.rpc.batchSendMessages({ texts: ['a'], data: [NUL] })).rejects.toThrow('mutually exclusive');
   await expect(client.sendBatch([NUL, new Uint8Array(0)])).rejects.toThrow('data[1]');
   await expect(list(client, 'a b')).rejects.toThrow('invalid topic');
-  expect(ann.messages()).toEqual([]);
+  expect(await toArray(ann.messages())).toEqual([]);
 });
 
 test('outside a cluster, topics and binary payloads are refused with an error that names the flag', async () => {

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { SystemClock } from '../../../src/node/udp/system-clock.js';
 import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
+import { toArray } from '../../support/messages.js';
 
 describe('FlushScheduler', () => {
   const flush = vi.fn<() => void>();
@@ -112,7 +113,7 @@ test('a message sent after the machine wakes from sleep is timestamped with the 
   vi.spyOn(Date, 'now').mockImplementation(() => wallClock() + HOUR_MS);
   const after = await node.send('after');
   expect(after.time.getTime() - before.time.getTime()).toBeGreaterThanOrEqual(HOUR_MS - 100);
-  expect(node.messages().map(({ time }) => time)).toEqual([before.time, after.time]);
+  expect((await toArray(node.messages())).map(({ time }) => time)).toEqual([before.time, after.time]);
 });
 
 test('SystemClock.after supports delays beyond the maximum of a Node.js timer', () => {

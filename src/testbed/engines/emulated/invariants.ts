@@ -5,6 +5,7 @@ import type { Node } from '../../../core/node.js';
 import { contentKey, textOf } from '../../../core/protocol/content.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
+import type { LogEntry } from '../../../core/rumors/log-entry.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import { formatOrigin } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
@@ -100,7 +101,11 @@ export class InvariantChecker {
     const node = network.node(index);
     const state = this.stateOf(index, node);
     if (state.position < node.log.oldest) skipEvicted(node, state);
-    for (; state.position < node.log.next; state.position++) this.checkEntry(node, state, state.position, network.now);
+    for (; state.position < node.log.next; state.position++) {
+      const entry = node.log.read(state.position);
+      if (entry === undefined) return; // The check continues after a later step, when the entry has been loaded.
+      this.checkEntry(node, state, entry, network.now);
+    }
     if (node.vectorVersion === state.version) return;
     state.version = node.vectorVersion;
     for (const { identifier, nextId } of node.vector()) this.checkNext(node, state, identifier, nextId, network.now);
@@ -128,10 +133,9 @@ export class InvariantChecker {
   private checkEntry(
     node: Node,
     { accepted, nextIds, firstChecked, gapEnds }: CheckedState,
-    position: number,
+    entry: LogEntry,
     now: number,
   ): void {
-    const entry = node.log.at(position);
     const { kind, origin, id, firstId } = summarize(entry);
     if (entry.kind === 'message' && entry.message.kind === 'private')
       this.checkPrivate(node, origin, entry.message.destination ?? '', textOf(entry.message), now);

@@ -6,8 +6,10 @@ import { formatAddress } from '../../../core/protocol/address.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
 import type { Want } from '../../../core/protocol/packet.js';
-import { summarize } from '../../../core/rumors/log-entry.js';
+import { type LogEntry, summarize } from '../../../core/rumors/log-entry.js';
 import { withBackpressure } from '../../../node/control/backpressure.js';
+import { ChangeNotifier } from '../../../node/control/change-notifier.js';
+import { LogFollower, loadEntry } from '../../../node/log-reader.js';
 import { processMemory } from '../../../node/process-memory.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { openUdpNode } from '../../../node/udp/open-udp-node.js';
@@ -86,8 +88,7 @@ const HOST = '127.0.0.1';
  * restart with its state intact.
  */
 class LocalInstance implements NodeInstance {
-  /** Log position up to which accepted messages have been reported. */
-  private position: number;
+  private readonly follower: LogFollower;
   private server: GrpcServer | undefined;
   /** Aborted when the node crashes. */
   private crashed = new AbortController();
@@ -99,7 +100,7 @@ class LocalInstance implements NodeInstance {
     private readonly uiPort: number | undefined,
     private readonly init: NodeInit,
   ) {
-    this.position = control.query((node) => node.log.oldest);
+    this.follower = control.query(({ log }) => new LogFollower(log, log.oldest, (entry) => this.reportEntry(entry)));
     control.onChange(() => this.reportAccepted());
     control.closing.addEventListener('abort', init.onEnd, { once: true });
     if (init.membership === undefined) return;
@@ -115,7 +116,7 @@ class LocalInstance implements NodeInstance {
     const instance = new LocalInstance(control, uiPort, init);
     try {
       await instance.serve();
-      instance.reportAccepted();
+      await instance.reportRestored();
     } catch (error) {
       control.close();
       throw error;
@@ -202,16 +203,27 @@ class LocalInstance implements NodeInstance {
 
   /** Reports all new log entries, so that callers never see a version vector that is ahead of `onAccepted`. */
   private reportAccepted(): void {
-    const log = this.control.query((node) => node.log);
-    while (this.position < log.end) {
-      const entry = log.at(Math.max(this.position, log.oldest));
-      const { kind, origin, id, firstId } = summarize(entry);
-      this.position = Math.max(this.position, log.oldest) + 1;
-      const content = entry.kind === 'message' ? entry.message.content : undefined;
-      if (kind === 'gap') this.init.onSkipped(origin, firstId, id);
-      else if (kind !== 'private')
-        this.init.onAccepted(origin, id, entry.receivedFrom, this.init.time.fromMonotonic(entry.at), content);
-    }
+    this.follower.advanceTo(this.control.query(({ log }) => log.end));
+  }
+
+  /** Reports the entries from before a restart, which must be loaded from the disk. */
+  private async reportRestored(): Promise<void> {
+    const { control, follower } = this;
+    const source = {
+      control,
+      log: control.query(({ log }) => log),
+      notifier: new ChangeNotifier(control, control.closing),
+    };
+    for (const { end } = source.log; follower.position < end; this.reportAccepted())
+      await loadEntry(source, follower.position);
+  }
+
+  private reportEntry(entry: LogEntry): void {
+    const { kind, origin, id, firstId } = summarize(entry);
+    const content = entry.kind === 'message' ? entry.message.content : undefined;
+    if (kind === 'gap') this.init.onSkipped(origin, firstId, id);
+    else if (kind !== 'private')
+      this.init.onAccepted(origin, id, entry.receivedFrom, this.init.time.fromMonotonic(entry.at), content);
   }
 
   private async serve(): Promise<void> {

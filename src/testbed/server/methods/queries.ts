@@ -11,7 +11,7 @@ import {
 } from '../../../api/messages/pages.js';
 import { type Content, toPublicContent } from '../../../core/protocol/content.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
-import { readEntry } from '../../../node/log-reader.js';
+import { toVisible } from '../../../node/log-reader.js';
 import { splitOrigin } from '../../../text/origin.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
@@ -139,13 +139,15 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
 
 /**
  * Returns the content of a rumor from its publisher's log, or undefined if the publisher is not up, runs in another
- * process, or no longer has the rumor among its recent entries.
+ * process, or no longer has the rumor among the recent entries in its memory.
  */
 function findContent(engine: Engine, { origin, id, source }: RumorRecord): Content | undefined {
   if (source === NO_NODE || engine.state(source) !== 'up') return undefined;
   return engine.control(source)?.query(({ log }) => {
     for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
-      const entry = readEntry(log, position);
+      const stored = log.read(position);
+      if (stored === undefined) break;
+      const entry = toVisible(stored, position);
       if (entry?.kind === 'rumor' && entry.id === id && entry.origin === origin) return entry.content;
     }
     return undefined;
