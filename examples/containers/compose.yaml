@@ -13,6 +13,7 @@ x-node: &node
   depends_on: { create_key: { condition: service_completed_successfully } }
   restart: unless-stopped
   stop_grace_period: 30s # The default of 10 s could interrupt the handover of a node's messages.
+  environment: { PEERSTER_RETENTION_SIZE: 750MB } # Without a limit, the logs would eventually fill the host's disk.
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

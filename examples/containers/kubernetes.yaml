@@ -41,6 +41,8 @@ spec:
           args: [node, "--name=$(POD_NAME)", "--join=peerster:5000", --cluster-key=/keys/cluster.key]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            # Keep this limit below the size of the volume, which also stores indexes and shared files.
+            - { name: PEERSTER_RETENTION_SIZE, value: 750MB }
           ports:
             - { name: gossip, containerPort: 5000, protocol: UDP }
             - { name: metrics, containerPort: 9100 }

@@ -248,10 +248,10 @@ export type Environment = Readonly<Record<string, string>>;
 
 /**
  * Returns the environment variables that control the on-disk log. The image enables the log by default, and an empty
- * `PEERSTER_DATA` disables it.
+ * `PEERSTER_DATA` disables it. The retention limit leaves room for shared files on a volume of 1 GiB.
  */
 export function logEnvironment(hasLog: boolean): Environment {
-  return hasLog ? {} : { PEERSTER_DATA: '' };
+  return hasLog ? { PEERSTER_RETENTION_SIZE: '750MB' } : { PEERSTER_DATA: '' };
 }
 
 /** Converts environment variables into the list format that Kubernetes uses. */

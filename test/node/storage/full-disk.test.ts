@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { findReadinessProblem } from '../../../src/node/control/readiness.js';
 import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
 import { type NodeClient, startTestServer } from '../../api/test-server.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -17,13 +18,14 @@ test('a node with a full disk keeps serving reads and receiving rumors, and resu
     directories: { data: newDirectory() },
     onDiagnostic: (_: string, message: string) => void reports.push(message),
   };
-  const { client: ann } = await startTestServer(
+  const { client: ann, control: annControl } = await startTestServer(
     await startUdpNode('Ann', { ...options, peers: [control.info.gossipAddress] }),
   );
   await ann.sendMessage({ text: 'one' });
 
   const disk = new FillingDisk(1);
   onTestFinished(() => disk.freeSpace());
+  const unready = annControl.until((node) => findReadinessProblem(node) !== undefined);
   const request = { text: 'two', requestId: 'r2' };
   await expect(ann.sendMessage(request)).rejects.toThrow(
     /UNKNOWN: the write is buffered in memory.* the disk is full.*; free up disk space/,
@@ -36,7 +38,11 @@ test('a node with a full disk keeps serving reads and receiving rumors, and resu
   await ann.awaitRumors({ versionVector: [{ origin: 'Bob', lastId: 1 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([['one'], ['one', 'from Bob']]);
 
+  await unready;
+  expect(annControl.query(findReadinessProblem)).toMatch(/the disk is full/);
+
   disk.freeSpace();
+  await annControl.until((node) => findReadinessProblem(node) === undefined);
   await vi.waitFor(async () => expect(await ann.sendMessage(request)).toMatchObject({ id: 2 }), 30_000);
   await bob.awaitRumors({ versionVector: [{ origin: 'Ann', lastId: 2 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([

@@ -183,7 +183,7 @@ describe('LogStore on a failing disk', () => {
     let disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1]);
     for (let start = 0; start < 10; start++) {
-      disk.freeBytes = 70;
+      disk.freeBytes = 30;
       saveEach(disk, openLog(disk).store, [2]);
       disk = disk.afterKill();
     }

@@ -32,10 +32,18 @@ export class TestLogDisk implements LogDisk {
   /** Free space on the disk, in bytes. */
   freeBytes = Number.POSITIVE_INFINITY;
   failsToSync = false;
+  private reservedBytes = 0;
   readonly files = new Map<string, StoredFile>();
   /** Files that were deleted since the last directory sync. Any subset of them can reappear after a power failure. */
   private readonly removed = new Map<string, StoredFile>();
   private readonly pending: (() => void)[] = [];
+
+  reserve(bytes: number, onDone: () => void): void {
+    const added = Math.min(bytes - this.reservedBytes, this.freeBytes);
+    this.reservedBytes += added;
+    this.freeBytes -= added;
+    onDone();
+  }
 
   list(): readonly string[] {
     return [...this.files].filter(([, { isCommitted: isKept }]) => isKept).map(([name]) => name);
@@ -147,6 +155,7 @@ export class TestLogDisk implements LogDisk {
   ): TestLogDisk {
     const disk = new TestLogDisk();
     disk.bootId = this.bootId;
+    disk.reservedBytes = this.reservedBytes;
     for (const [name, file] of files) {
       const changed = file.isCommitted ? change(file) : undefined;
       if (changed !== undefined) disk.files.set(name, changed);
@@ -203,8 +212,8 @@ class TestLogFile implements LogFile {
 
   write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     this.disk.enqueue(() => {
-      const taken = bytes.slice(0, this.disk.freeBytes);
-      this.disk.freeBytes -= taken.length;
+      const taken = bytes.slice(0, this.size - at + this.disk.freeBytes);
+      this.disk.freeBytes -= Math.max(0, at + taken.length - this.size);
       this.file.bytes = overwrite(this.file.bytes, { at, bytes: taken });
       this.file.unsynced.push({ at, bytes: taken });
       onDone(

@@ -1,0 +1,121 @@
+// Tests the work of the log that does not depend on traffic.
+
+import { cpSync, existsSync, renameSync, rmSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test, vi } from 'vitest';
+import { openLogDirectory } from '../../../../src/node/storage/log/directory-disk.js';
+import type { LogStore, Retention } from '../../../../src/node/storage/log/log-store.js';
+import { listSegments, segmentName } from '../../../../src/node/storage/log/segment.js';
+import { newDirectory } from '../../../support/test-directory.js';
+import { message, openLog, range } from './test-log.js';
+import { TestLogDisk } from './test-log-disk.js';
+
+const AGE_LIMIT = { age: 80_000 };
+
+/** A log that is maintained once per virtual second. */
+class MaintainedLog {
+  readonly store: LogStore;
+
+  constructor(
+    readonly disk: TestLogDisk,
+    retention: Retention,
+    private now = 0,
+  ) {
+    this.store = openLog(disk, { retention, now: () => this.now }).store;
+    this.wait(1);
+  }
+
+  /** Appends messages of 8 kB and tries to save them. */
+  append(count: number): void {
+    const { store } = this;
+    for (const id of range(store.end + 1, store.end + count))
+      store.append({ ...message(id, 'x'.repeat(8_000)), at: this.now });
+    store.flush();
+    this.disk.run();
+  }
+
+  wait(seconds: number): void {
+    for (const end = this.now + seconds * 1_000; this.now < end; this.now += 1_000) {
+      this.store.maintain(() => {});
+      this.disk.run();
+    }
+  }
+}
+
+describe('retention', () => {
+  test('deletes the last messages of an idle log, and then creates no more segments', () => {
+    const log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT);
+    log.append(3);
+    log.wait(79);
+    expect(listSegments(log.disk)).toEqual([1, 2]);
+    log.wait(15);
+    expect(listSegments(log.disk)).toEqual([2]);
+    log.wait(1_000);
+    expect(listSegments(log.disk)).toEqual([2]);
+  });
+
+  test.each([0, 50_000, 500_000])('completes a burst that exceeds the %i free bytes of the disk', (freeBytes) => {
+    const log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT);
+    log.append(3);
+    log.disk.freeBytes = freeBytes;
+    log.append(100);
+    log.wait(70);
+    expect(log.store.full).toBeDefined();
+    log.wait(40);
+    expect([log.store.full, log.store.savedEnd]).toEqual([undefined, 103]);
+  });
+
+  test.each([AGE_LIMIT, { bytes: 500_000 }])('frees a full disk after a restart with the new limit %o', (retention) => {
+    const before = new MaintainedLog(new TestLogDisk(), {});
+    before.disk.freeBytes = 1_000_000;
+    before.append(130);
+    const log = new MaintainedLog(Object.assign(before.disk.afterKill(), { freeBytes: 0 }), retention, 100_000);
+    log.append(40);
+    log.wait(90);
+    expect(listSegments(log.disk)).not.toContain(1);
+    expect([log.store.full, log.store.savedEnd]).toEqual([undefined, log.store.end]);
+  });
+});
+
+describe.each(['EMFILE', 'ENFILE'])('a log that runs into %s', (code) => {
+  const error = Object.assign(new Error(code), { code });
+
+  test('continues its segment if it cannot create the next segment', () => {
+    const log = new MaintainedLog(new TestLogDisk(), { bytes: 100_000 });
+    vi.spyOn(log.disk, 'create').mockImplementation(() => {
+      throw error;
+    });
+    log.append(5);
+    expect([log.store.savedEnd, listSegments(log.disk)]).toEqual([5, [1]]);
+  });
+
+  test('retries if it cannot commit a segment', () => {
+    const log = new MaintainedLog(new TestLogDisk(), { bytes: 100_000 });
+    vi.spyOn(log.disk, 'commit').mockImplementationOnce((_, onDone) => onDone(error));
+    log.append(5);
+    expect(log.store.full?.message).toMatch(/no file descriptor/);
+    log.wait(1);
+    expect([log.store.full, log.store.savedEnd]).toEqual([undefined, 5]);
+  });
+});
+
+const INTERFERENCES: Record<string, (data: string) => void> = {
+  'its data directory is deleted': (data) => rmSync(data, { recursive: true }),
+  'its data directory is replaced with a copy': (data) => {
+    renameSync(data, `${data}.old`);
+    cpSync(`${data}.old`, data, { recursive: true });
+  },
+  'its newest segment is truncated': (data) => truncateSync(join(data, 'log', segmentName(1))),
+};
+
+test.each(Object.entries(INTERFERENCES))('a log fails if %s', async (_, interfere) => {
+  const data = join(newDirectory(), 'data');
+  const { store } = openLog(openLogDirectory(data));
+  await new Promise<void>((resolve) => store.maintain(resolve));
+  expect(await new Promise((resolve) => store.whenSaved(resolve))).toBeUndefined();
+  expect(existsSync(join(data, 'log.reserve'))).toBe(true);
+  interfere(data);
+  await new Promise<void>((resolve) => store.maintain(resolve));
+  expect(store.failure?.message).toMatch(/00000001.segment was (deleted or moved|replaced)/);
+  await new Promise((resolve) => store.close(resolve));
+});
