@@ -79,6 +79,13 @@ verify-crash-recovery:
 verify-soak:
 	@node scripts/verify/soak.mjs $(ARGS)
 
+## Restarts and replaces three real members with 2 GB each, and checks delivery, memory, restart time and disk reads.
+## Duration: 10 minutes
+## Requires: Linux, 7 GB of free disk space
+## ARGS: [--megabytes=2000]
+verify-large-log:
+	@node scripts/verify/large-log.mjs $(ARGS)
+
 ## Checks that examples/board counts each delivery once while its processes are killed at random.
 ## Duration: 10 minutes
 ## Requires: Python

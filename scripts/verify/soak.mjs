@@ -3,25 +3,14 @@
 //   node scripts/verify/soak.mjs [--minutes=30] [--seed=N]
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { build } from 'esbuild';
 import { FIRST_SEED, requirePositiveInteger } from '../lib/arguments.mjs';
+import { importTypeScript } from '../lib/import-typescript.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '30' }, seed: { type: 'string' } } });
 const minutes = Number(requirePositiveInteger('--minutes', values.minutes));
 const seed = Number(requirePositiveInteger('--seed', values.seed ?? String(FIRST_SEED)));
 
-const outfile = `${root}.cache/soak.mjs`;
-await build({
-  absWorkingDir: root,
-  entryPoints: ['test/soak/soak.ts'],
-  outfile,
-  bundle: true,
-  platform: 'node',
-  format: 'esm',
-  packages: 'external',
-  logLevel: 'warning',
-});
 /** @type {typeof import('../../test/soak/soak.js')} */
-const { soak } = await import(outfile);
+const { soak } = await importTypeScript('test/soak/soak.ts');
 process.exit((await soak({ dist: `${root}dist`, durationMs: minutes * 60_000, seed })) ? 0 : 1);

@@ -76,6 +76,7 @@ describe('task arguments', () => {
     ['screenshots', 'misspelled'],
     ['shrinking', 'misspelled'],
     ['simulation', '--only=misspelled'],
+    ['large-log', '--megabytes=0'],
     ['soak', '--minutes=0'],
     ['studies', 'misspelled'],
     ['sweep-resume', '--shards=0'],
