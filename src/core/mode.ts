@@ -66,6 +66,8 @@ export interface Mode extends OriginPolicy {
   readonly assumedCapabilities: number;
   /** Whether anti-entropy should send a fingerprint even if the version vector is small. */
   readonly prefersFingerprint: boolean;
+  /** See `Fingerprints.declineToken`. Undefined if the mode has no `decline` messages. */
+  readonly declineToken?: number;
   /** Returns the dialect of the peer that sent a Status. */
   dialectOf(status: Status): Dialect;
   /** Returns the ID after the last rumor of an origin that a peer can accept. */

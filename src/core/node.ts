@@ -201,6 +201,9 @@ export class Node {
   }
 
   private receiveRun(run: RumorRun, from: Peer): DropReason | void {
+    const { origin, id, cluster } = run[0];
+    if (this.parts.rumors.mayHaveForgotten(origin, cluster?.publishedAt) && id >= this.nextId(origin))
+      return this.broadcast.history.dropForgotten(run, from);
     const { version } = this.parts.rumors;
     const reason = this.broadcast.receiver.receive(run, from);
     if (this.broadcast.catchUps !== undefined && this.parts.rumors.version > version)

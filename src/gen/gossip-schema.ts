@@ -137,6 +137,7 @@ export const GOSSIP_SCHEMA = {
   Fingerprints: {
     1: ['salt', 'uint32'],
     2: ['ranges', 'RangeFingerprint'],
+    3: ['decline_token', 'uint53'],
   },
   RangeFingerprint: {
     1: ['after', 'text'],

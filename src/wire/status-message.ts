@@ -258,7 +258,8 @@ function writeReceipt({ ranges, holder }: Receipt, target: Uint8Array, offset: n
 
 const SALT = 0x08;
 const RANGES = 0x12;
-const PRINTS_KNOWN = 0b110;
+const DECLINE_TOKEN = 0x18;
+const PRINTS_KNOWN = 0b1110;
 
 const PRINT_AFTER = 0x0a;
 const PRINT_UP_TO = 0x12;
@@ -268,15 +269,17 @@ const PRINT_RANGE_KNOWN = 0b1110;
 function readFingerprints(reader: ProtobufReader): Fingerprints {
   const outer = reader.enter();
   const ranges: RangeFingerprint[] = [];
+  let declineToken = 0;
   let salt = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === SALT) salt = reader.uint32();
     else if (tag === RANGES) ranges.push(readFingerprint(reader, endOf(ranges[ranges.length - 1])));
+    else if (tag === DECLINE_TOKEN) declineToken = reader.uint53();
     else reader.skip(tag, PRINTS_KNOWN);
   }
   reader.leave(outer);
-  return { salt, ranges };
+  return declineToken === 0 ? { salt, ranges } : { salt, ranges, declineToken };
 }
 
 /** Reads a RangeFingerprint. `defaultAfter` is the lower bound to use if the `after` field is absent. */
@@ -304,7 +307,7 @@ function endOf(range: RangeFingerprint | undefined): string {
   return range?.upTo ?? '';
 }
 
-function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, offset: number): number {
+function writeFingerprints({ salt, ranges, declineToken }: Fingerprints, target: Uint8Array, offset: number): number {
   let end = writeUintField(target, offset, SALT, salt);
   for (let index = 0; index < ranges.length; index++) {
     const body = beginLengthDelimitedField(target, end, RANGES);
@@ -314,7 +317,7 @@ function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, o
       writeFingerprint(ranges[index] as RangeFingerprint, endOf(ranges[index - 1]), target, body),
     );
   }
-  return end;
+  return declineToken ? writeUintField(target, end, DECLINE_TOKEN, declineToken) : end;
 }
 
 function writeFingerprint(

@@ -92,9 +92,9 @@ describe('the order of epochs', () => {
     expect(node.takeStatuses()[0]?.status.want).toEqual([want(ann(1), 1), want(ann(2), 2)]);
   });
 
-  test('a node reports a gap for an expired previous epoch without waiting, and never delivers its messages', () => {
+  test('a node waits for a previous epoch whatever its age', () => {
     const node = member().receive(a, message(2, 1, after(1, 2, 1)));
-    expect(delivered(node.receive(b, message(1, 1), message(1, 2)))).toEqual(['gap 1-2', '2.1']);
+    expect(delivered(node.receive(b, message(1, 1), message(1, 2)))).toEqual(['1.1', '1.2', '2.1']);
   });
 
   test('a node waits for a partly received previous epoch that expires during the catch-up', () => {
@@ -104,6 +104,7 @@ describe('the order of epochs', () => {
 
   test('a skipped previous epoch ages from its last message instead of from the gap', () => {
     const node = member().receive(a, message(2, 1, after(1, 2, 1)));
+    answerPolls(node, ann(1), 1, 6);
     expect(node.wait(60_000).node.vector()).toEqual([want(ann(2), 2)]);
   });
 

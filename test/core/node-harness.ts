@@ -91,12 +91,15 @@ export class NodeHarness {
   /** Amount by which the node's wall clock is ahead, in milliseconds. A test may step the clock at any time. */
   clockOffsetMs: number;
   readonly clockWarnings: ClockWarning[] = [];
+  /** The limits that the node has reported. */
+  readonly limits = new Set<string>();
   private sent: SentPacket[] = [];
   private events: NodeEvent[] = [];
 
   constructor(options: NodeHarnessOptions = {}) {
     this.clockOffsetMs = options.clockOffsetMs ?? 0;
     const outbox: Outbox = {
+      onLimit: (name) => void this.limits.add(name),
       onClockWarning: (warning) => void this.clockWarnings.push(warning),
       send: (packet, to) => void this.sent.push({ packet, to }),
       sizeOf: encodedSize,

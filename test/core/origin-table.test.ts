@@ -137,14 +137,66 @@ describe('expiring origins', () => {
     { originExpiry: AGE_MS, maxLogEntries: 9 },
     { originExpiry: 100 * AGE_MS, maxLogEntries: 9 },
     { originExpiry: 100 * AGE_MS, maxLogEntries: 2 },
-  ])('a joiner refuses an old origin, and a peer with %o stops offering it', (settings) => {
+  ])('a joiner receives a silent origin from a peer with %o', (settings) => {
     const old = member('Old', b, settings).receive(c, message(1, 0), message(2, 0), message(3, 0));
     old.run((core) => core.removePeer(c));
     const joiner = member('New', a).wait(2 * AGE_MS);
     connect(old.wait(2 * AGE_MS).clear(), joiner.clear(), 5_000);
     const { rumors, statuses } = connect(old, joiner, 20_000);
-    expect([rumors, joiner.log]).toEqual([0, []]);
+    expect([rumors, joiner.log.slice(-old.log.length)]).toEqual([0, old.log]);
     expect(statuses).toBeLessThan(45);
+  });
+
+  /** Gives a node one message from each of `count` origins that ended long ago. */
+  function addEnded(node: NodeHarness, count: number): void {
+    for (let at = 0; at < count; at++)
+      node.receive(c, { ...message(1, at - 10 * AGE_MS), origin: `ended ${at}` }).wait(PERIOD_MS);
+  }
+
+  function smallMember(maxLogEntries: number): NodeHarness {
+    const settings = { extensions: 1, antiEntropy: 1_000, originExpiry: AGE_MS, maxLogEntries };
+    return new NodeHarness({ cluster: 'test', memory: MEMORY, peers: [a, c], settings });
+  }
+
+  test('a full table evicts a silent origin for a new origin, and reports the limit', () => {
+    const node = smallMember(100);
+    addEnded(node, CAPACITY + 1);
+    node.receive(a, message(1, node.now)).wait(PERIOD_MS).receive(a, message(1, node.now));
+    expect(namesOf(node)).toContain(ANN);
+    expect(namesOf(node)).not.toContain('ended 0');
+    expect(node.limits).toContain('origins');
+  });
+
+  test.each([false, true])('a forgotten origin is not delivered again (publishes again: %s)', (resumes) => {
+    const old = [message(1, -20 * AGE_MS), message(2, -20 * AGE_MS)];
+    const node = smallMember(4).receive(a, ...old);
+    addEnded(node, 3 * CAPACITY);
+    expect(node.node.nextId(ANN)).toBe(1);
+    const keeper = member('Keeper', b)
+      .wait(node.now)
+      .receive(b, ...old);
+    if (resumes) keeper.receive(b, message(3, node.now));
+    connect(keeper.clear(), node.clear(), 10_000);
+    expect(node.log.filter((line) => line.startsWith(ANN) && / m\d$/.test(line))).toEqual(
+      resumes ? [`${ANN} 3 m3`] : [],
+    );
+    expect(node.limits).toContain('tombstones');
+    expect(connect(keeper, node, 10_000).rumors).toBe(0);
+  });
+
+  test('an own message stays in the backlog after its origin has become silent', () => {
+    expect(
+      member('Me', a)
+        .publish('x')
+        .wait(2 * AGE_MS).node.backlogCount,
+    ).toBe(1);
+  });
+
+  test('forged times in the future do not keep a new origin out', () => {
+    const node = smallMember(4);
+    for (let at = 0; at < 3 * CAPACITY; at++)
+      node.receive(c, { ...message(1, 1e12), origin: `fake ${at}` }).wait(PERIOD_MS);
+    expect(node.receive(a, message(1, 0)).log.at(-1)).toBe(`${ANN} 1 m1`);
   });
 
   const YEAR_MS = 365 * 86_400_000;
@@ -152,26 +204,12 @@ describe('expiring origins', () => {
   test.each([
     ['receiver', YEAR_MS],
     ['publisher', -YEAR_MS],
-  ])('refused messages are reported, and arrive once the clock of the %s is corrected', (wrong, offsetMs) => {
+  ])('messages arrive although the clock of the %s is wrong by a year', (wrong, offsetMs) => {
     const [publisher, receiver] = [member('Publisher', b), member('Receiver', a)];
     const skewed = wrong === 'receiver' ? receiver : publisher;
     skewed.clockOffsetMs = offsetMs;
     connect(publisher.publish('one', 'two', 'three'), receiver, 4_000);
-    expect(receiver.log).toEqual([]);
-    expect(receiver.clockWarnings[0]).toMatchObject({ kind: 'expired', origin: expect.stringContaining('Publisher') });
-    skewed.clockOffsetMs = 0;
-    connect(publisher, receiver, 4_000);
     expect([receiver.log.length, receiver.log]).toEqual([3, publisher.log]);
-  });
-
-  test('a node requests refused messages after a correction without waiting for an offer, until they arrive', () => {
-    const node = member('Me', a, { antiEntropy: 0 });
-    node.clockOffsetMs = YEAR_MS;
-    node.receive(a, message(1, 0)).wait(100).clear().clockOffsetMs = 0;
-    const requests = node.wait(0).wait(1_500).takeStatuses();
-    const fromStart = [{ identifier: ANN, nextId: 1 }];
-    expect(requests.map(({ status }) => status.want)).toEqual([fromStart, fromStart]);
-    expect(node.receive(a, message(1, 0)).wait(1_000).clear().wait(5_000).takeStatuses()).toEqual([]);
   });
 
   test.each([

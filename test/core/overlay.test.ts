@@ -264,7 +264,7 @@ describe('a link', () => {
       node.receive(a, keepalive(second, stamp, 0, KeepaliveType.plain, theirs));
     }
     expect(times).toEqual([1, 16]);
-    expect(node.clockWarnings).toEqual(Math.abs(offsetMs) > 10_000 ? [{ kind: 'skew', neighbor: 'n1', offsetMs }] : []);
+    expect(node.clockWarnings).toEqual(Math.abs(offsetMs) > 10_000 ? [{ neighbor: 'n1', offsetMs }] : []);
   });
 
   test('stays up while the neighbor echoes new stamps, with keepalives of at most 16 bytes without the time', () => {

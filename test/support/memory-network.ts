@@ -42,6 +42,8 @@ export class MemoryNetwork {
   readonly queue = new TimeQueue<() => void>();
   /** Faults, such as partitions, that apply in addition to `conditions`. Rules identify nodes by peer index. */
   readonly rules = new LinkRules();
+  /** Total size of the datagrams that have been sent, in bytes. */
+  sentBytes = 0;
   conditions: LinkConditions;
   private readonly random: Random;
   private readonly peers: MemoryPeer[] = [];
@@ -80,6 +82,7 @@ export class MemoryNetwork {
   send(bytes: Uint8Array, from: MemoryPeer, to: MemoryPeer): void {
     if (bytes.length > LIMITS.datagramBytes)
       throw new Error(`datagram of ${bytes.length} bytes exceeds the size limit`);
+    this.sentBytes += bytes.length;
     const { loss, duplication } = this.conditions;
     const ruleDelay = this.rules.transitTime(from.index, to.index, bytes.length, this.now);
     const isLost = this.random.chance(loss) || ruleDelay === DROP;
@@ -127,6 +130,8 @@ interface MemoryNodeOptions {
   readonly settings?: Partial<Settings>;
   /** Number of times that this node has started before. Each start uses a different random seed. */
   readonly start?: number;
+  /** Converts virtual time to the node's wall-clock time. */
+  readonly toWall?: NodeOptions['toWall'];
   readonly strategy?: NodeOptions['strategy'];
   readonly encryption?: EncryptionOptions;
   /** Membership options. A member's address is its index. */
@@ -245,6 +250,7 @@ export class MemoryNode {
         wakeAt: (deadline) => this.wakeAt(deadline),
       },
       fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command))),
+      toWall: options.toWall,
       ...(strategy === undefined ? {} : { strategy }),
     });
   }

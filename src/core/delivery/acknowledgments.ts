@@ -128,9 +128,7 @@ export class Acknowledgments implements Timer {
    */
   private acknowledgeExtended({ peer }: Session, origins: Set<Origin>, unknown: readonly Rumor[]): void {
     const { context, rumors, vector } = this.parts;
-    // The full vector omits stale origins, so it would not acknowledge their rumors.
-    const hasStale = [...origins].some(({ isStale }) => isStale);
-    if (!this.sender.isLoaded && unknown.length === 0 && !hasStale) {
+    if (!this.sender.isLoaded && unknown.length === 0) {
       if (vector.fits(MAX_CHEAP_STATUS_BYTES)) return void context.outbox.send(vector.all(), peer);
       for (const origin of rumors.recentOrigins(context.now - RECENT_CHANGE_WINDOW_MS)) origins.add(origin);
     }

@@ -21,7 +21,7 @@ import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import { type DeliveryListener, Sender } from './sender.js';
-import { fullStatusFor, offerHistory, probeUnvalidatedPeer } from './statuses.js';
+import { fullStatusFor, offerHistory, offerOldest, probeUnvalidatedPeer } from './statuses.js';
 import { StreamReceiver } from './stream-receiver.js';
 import { type Gap, MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
 
@@ -46,7 +46,7 @@ export class Delivery {
   /** Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined;
   private streamReceiver: StreamReceiver | undefined;
-  private declined: DeclinedOrigins | undefined;
+  declined: DeclinedOrigins | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -235,7 +235,10 @@ export class Delivery {
     // Most Statuses in a quiet network end here.
     if (neighbor.session === undefined && this.parts.vector.isFullVector(status)) return this.emitInSync(peer);
     const comparison = this.compare(status, peer);
-    if (comparison.declined !== undefined) for (const origin of comparison.declined) this.onDeclined(origin, neighbor);
+    if (comparison.declined !== undefined) for (const origin of comparison.declined) this.onDeclined(origin, peer);
+    if (comparison.offered !== undefined) offerOldest(this.parts, comparison.offered, peer);
+    if (this.declined !== undefined && status.scope.kind !== 'listed')
+      for (const origin of comparison.listed) this.declined.delete(peer, origin);
     if (comparison.discarded !== undefined) offerHistory(this.parts, comparison.discarded, peer);
     if (neighbor.session === undefined && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
     const acknowledged = neighbor.session === undefined ? [] : this.takeAcknowledged(neighbor.session, comparison);
@@ -256,19 +259,16 @@ export class Delivery {
     return new VectorComparison(this.parts, status, from, unlisted, this.declined);
   }
 
-  /**
-   * Stops sending an origin that the peer has declined. The peer may have judged the origin by its old rumors, so it
-   * receives the newest rumor, unless that rumor was among the declined ones.
-   */
-  private onDeclined(origin: Origin, { peer, session }: Neighbor): void {
-    const last = session?.transfers.get(origin)?.inFlight.at(-1)?.rumor;
-    const wasStreamed = (this.sender.streams?.get(peer)?.endOf(origin) ?? 0) > 0;
+  /** Stops sending an origin that the peer has declined. `nextId` is the end of the declined IDs, if it is known. */
+  onDeclined(origin: Origin, peer: Peer, nextId = 0): void {
     this.forgetSent(origin, peer);
-    if (!this.parts.peers.isUnvalidated(peer))
-      (this.declined ??= new DeclinedOrigins(this.parts.context)).add(peer, origin);
-    const newest = origin.get(origin.nextId - 1);
-    if (newest !== undefined && (last === undefined ? wasStreamed : last.id < newest.id))
-      this.sendImmediately(newest, peer);
+    this.openDeclined(peer)?.add(peer, origin, nextId);
+  }
+
+  /** Returns the record of declined origins, or undefined if the peer may not change it. */
+  openDeclined(peer: Peer): DeclinedOrigins | undefined {
+    const { context, peers } = this.parts;
+    return peers.has(peer) && !peers.isUnvalidated(peer) ? (this.declined ??= new DeclinedOrigins(context)) : undefined;
   }
 
   /**

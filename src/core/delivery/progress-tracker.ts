@@ -33,6 +33,7 @@ import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
+import type { DeclinedOrigins } from './declined-origins.js';
 import type { Delivery } from './delivery.js';
 
 /** The origins that a watch covers: those under which this node has published, or all origins. */
@@ -72,7 +73,7 @@ export class ProgressTracker implements Timer {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly node: { readonly delivery: Delivery },
+    private readonly node: { readonly delivery: Delivery; readonly declined: DeclinedOrigins | undefined },
   ) {
     const { context, rumors } = parts;
     const restored = rumors.origins.filter(
@@ -90,8 +91,6 @@ export class ProgressTracker implements Timer {
 
   /** Returns the first ID of an origin that no reachable neighbor has, and that a neighbor may still accept. */
   replicatedEnd(origin: Origin): number {
-    // Version vectors omit a stale origin, and neighbors decline its rumors.
-    if (origin.isStale) return origin.nextId;
     const ranges = this.listCopies(origin);
     let end = ranges.some(({ from }) => from > 1) ? this.firstAcceptableId(origin) : 1;
     for (const { from, to } of ranges) if (from <= end) end = Math.max(end, to);
@@ -100,7 +99,6 @@ export class ProgressTracker implements Timer {
 
   /** Returns the number of an origin's stored messages in a range of IDs that no reachable neighbor has. */
   countUnreplicated(origin: Origin, { from: firstId, to: endId }: IdRange): number {
-    if (origin.isStale) return 0;
     const countBetween = (from: number, to: number): number =>
       from < to ? origin.countMessagesFrom(from) - origin.countMessagesFrom(to) : 0;
     let [count, next] = [0, firstId];
@@ -136,6 +134,7 @@ export class ProgressTracker implements Timer {
   }
 
   private progressOf(peer: Peer, origin: Origin): Progress {
+    if (this.node.declined?.covers(peer, origin)) return { from: 1, to: origin.nextId, isExplicit: true };
     const progress = this.progress.get(origin)?.get(peer) ?? NO_PROGRESS;
     return progress.isExplicit || !this.parts.peers.hasCapability(peer, Capability.gaps) ? progress : NO_PROGRESS;
   }
@@ -179,7 +178,7 @@ export class ProgressTracker implements Timer {
     const unproven: string[] = [];
     for (const { identifier, nextId } of wants) {
       omitted?.delete(identifier);
-      // A neighbor declines an origin that it has already evicted or considers expired, so nothing is left to send.
+      // A neighbor declines an origin that it has already removed, so nothing is left to send.
       if (nextId === DECLINED_ID && scope.kind === 'listed')
         this.recordRange(from, identifier, 1, Number.POSITIVE_INFINITY);
       else if (this.recordNextId(from, identifier, nextId)) unproven.push(identifier);
@@ -246,7 +245,8 @@ export class ProgressTracker implements Timer {
 
   /** Polls a neighbor about the backlog, if there is one, because fingerprints do not show which rumors it has. */
   onFingerprints(from: Peer): void {
-    if (this.backlogCount > 0) this.poll(this.originsIn('own'), from);
+    const behind = this.listBehind('own');
+    if (behind.length > 0) this.poll(behind, from);
   }
 
   removePeer(peer: Peer): void {
@@ -284,10 +284,15 @@ export class ProgressTracker implements Timer {
     if (!this.isWatched) return;
     const { context, peers } = this.parts;
     context.timers.arm(this, now + POLL_INTERVAL_MS);
-    const behind = this.originsIn(this.scope).filter((each) => each.countMessagesFrom(this.replicatedEnd(each)) > 0);
-    const polled = behind.slice(0, MAX_POLLED_ORIGINS);
+    const polled = this.listBehind(this.scope);
     if (polled.length > 0) for (const peer of Array.from(peers.validated)) this.poll(polled, peer);
     this.version++;
+  }
+
+  /** Returns the origins for one round of polls, which have messages that no neighbor is known to have. */
+  private listBehind(scope: ProgressScope): readonly Origin[] {
+    const behind = this.originsIn(scope).filter((each) => each.countMessagesFrom(this.replicatedEnd(each)) > 0);
+    return behind.slice(0, MAX_POLLED_ORIGINS);
   }
 
   /** Asks a neighbor how far it has received some origins. A course node reports that only to acknowledge a rumor. */

@@ -206,7 +206,6 @@ export class StallDetector {
   }
 
   private nextIdOf(origin: string): number {
-    // The rumors of an origin that was refused because of its age are not missing.
-    return this.parts.rumors.firstWantedId(origin);
+    return this.parts.rumors.nextIdOf(origin);
   }
 }

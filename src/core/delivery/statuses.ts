@@ -88,6 +88,17 @@ export function solicitStatus(parts: NodeComponents, peer: Peer): void {
   parts.context.outbox.send(asksCapabilities ? { kind: 'capabilityQuery', status } : status, peer);
 }
 
+/** Offers the origins that published least recently, because later epochs must wait for them (T10). */
+export function offerOldest(parts: NodeComponents, origins: readonly Origin[], peer: Peer): void {
+  const timeOf = (origin: Origin): number => parts.mode.publishedAtOf?.(origin) ?? 0;
+  const oldest = origins.toSorted((a, b) => timeOf(a) - timeOf(b)).slice(0, MAX_OFFERED_ORIGINS);
+  for (let at = 0; at < oldest.length; at += MAX_HISTORY_RANGES)
+    offerHistory(parts, oldest.slice(at, at + MAX_HISTORY_RANGES), peer);
+}
+
+/** Maximum number of origins that `offerOldest` offers in reply to one Status. */
+const MAX_OFFERED_ORIGINS = 16 * MAX_HISTORY_RANGES;
+
 /** Maximum size of a Status that is cheap enough to send in response to every rumor, in bytes. */
 export const MAX_CHEAP_STATUS_BYTES = 4_096;
 

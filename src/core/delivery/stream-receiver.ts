@@ -72,7 +72,7 @@ export class StreamReceiver {
       room -= missing.length;
       const isWanted = rumors.find(origin) !== undefined || rumors.wantsOrigin(origin, end, from);
       const isRefused = !(isWanted && isReady(origin) && this.grant(origin, end, from));
-      return { origin, nextId: rumors.firstWantedId(origin), ranges: missing, isRefused };
+      return { origin, nextId: rumors.nextIdOf(origin), ranges: missing, isRefused };
     });
     context.outbox.send({ kind: 'checkpointReport', number, entries: answers }, from);
   }
@@ -95,7 +95,7 @@ export class StreamReceiver {
     this.lookupPacers.set(peer, pacer);
     if (!pacer.isReady(context.now)) return false;
     for (const { origin, ranges } of entries) {
-      const firstId = rumors.firstWantedId(origin);
+      const firstId = rumors.nextIdOf(origin);
       for (const { from, to } of ranges) pacer.spend(context.now, Math.max(0, to - Math.max(from, firstId)));
     }
     return true;

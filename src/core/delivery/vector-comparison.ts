@@ -34,6 +34,8 @@ export class VectorComparison {
   readonly ahead: Want[] = [];
   /** The origins that the Status declines, if any. */
   declined: Set<Origin> | undefined;
+  /** The unlisted origins that the peer may have removed, and must either request or decline. */
+  offered: Origin[] | undefined;
   /** Whether only a sample of the origins that the Status omits was compared, to save CPU time. */
   readonly isSampled: boolean;
 
@@ -51,8 +53,11 @@ export class VectorComparison {
     this.unlistedFrom = this.behind.length;
     if (status.scope.kind === 'listed' || this.listed.length === origins.length) return;
     for (const origin of unlisted?.origins ?? origins) {
-      if (this.nextIds[origin.slot] !== undefined || origin.isStale || declinedEarlier?.has(from, origin)) continue;
-      if (isWithin(status.scope, origin.name)) this.addBehind(origin, 1);
+      if (this.nextIds[origin.slot] !== undefined || !isWithin(status.scope, origin.name)) continue;
+      const mayBeRemoved = declinedEarlier?.hasToken(from) === true;
+      if (mayBeRemoved && origin.isAdvertised && !declinedEarlier.covers(from, origin))
+        (this.offered ??= []).push(origin);
+      if (!(mayBeRemoved && origin.isSilent) && !declinedEarlier?.has(from, origin)) this.addBehind(origin, 1);
     }
   }
 

@@ -3,6 +3,7 @@
 // fingerprints.
 
 import type { NodeComponents } from '../delivery/components.js';
+import type { DeclinedOrigins } from '../delivery/declined-origins.js';
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -36,17 +37,21 @@ export class Reconciliation {
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 
-  constructor(private readonly parts: NodeComponents) {
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly node: { readonly declined: DeclinedOrigins | undefined },
+  ) {
     this.fingerprinter = new VectorFingerprinter(parts.rumors);
   }
 
   /** Starts reconciling with a peer by sending it a fingerprint (hash) of the full version vector. */
   start(peer: Peer): void {
-    const { context, vector } = this.parts;
+    const { context } = this.parts;
+    this.excludeDeclined(peer);
     this.salts ??= context.secureRandom('salts');
     const salt = this.salts.next();
     const whole = this.describe('', undefined, this.fingerprinter.find('', undefined), salt);
-    context.outbox.send(fingerprintPacket({ salt, ranges: [whole] }, vector.capabilities), peer);
+    context.outbox.send(this.createPacket(salt, [whole]), peer);
   }
 
   /**
@@ -60,6 +65,7 @@ export class Reconciliation {
   compare({ salt, ranges }: Fingerprints, from: Peer): boolean {
     if (this.parts.peers.isUnvalidated(from) || this.bytesLeft(from) <= 0) return false;
     this.charge(from, MIN_COST_BYTES);
+    this.excludeDeclined(from);
     const differing = ranges
       .slice(0, MAX_FINGERPRINTS)
       .filter(
@@ -69,6 +75,17 @@ export class Reconciliation {
     if (differing.length === 0) return true;
     this.reply(this.rotate(differing), salt, from);
     return false;
+  }
+
+  /** Leaves the origins that a peer has removed out of the following fingerprints. */
+  private excludeDeclined(peer: Peer): void {
+    const { declined } = this.node;
+    this.fingerprinter.exclude(declined?.hasToken(peer) ? (origin) => declined.covers(peer, origin) : undefined);
+  }
+
+  private createPacket(salt: number, ranges: readonly RangeFingerprint[]): StatusContent {
+    const { mode, vector } = this.parts;
+    return fingerprintPacket({ salt, ranges, declineToken: mode.declineToken }, vector.capabilities);
   }
 
   /**
@@ -89,7 +106,7 @@ export class Reconciliation {
       if (indices.to - indices.from <= MAX_LISTED_ORIGINS) addRange(small, range);
       else if (ranges.length + SUBRANGE_COUNT <= MAX_FINGERPRINTS) ranges.push(...this.split(range, indices, salt));
     }
-    if (ranges.length > 0) this.send(fingerprintPacket({ salt, ranges }, this.parts.vector.capabilities), to);
+    if (ranges.length > 0) this.send(this.createPacket(salt, ranges), to);
     for (const range of small) if (!this.list(range, to)) return;
   }
 
@@ -203,8 +220,15 @@ export class VectorFingerprinter {
   private sums = new Float64Array(1);
   private version = -1;
   private salt = 0;
+  private isExcluded: ((origin: Origin) => boolean) | undefined;
 
   constructor(private readonly source: VectorSource) {}
+
+  /** Selects the origins that later fingerprints leave out. */
+  exclude(isExcluded: ((origin: Origin) => boolean) | undefined): void {
+    if (isExcluded !== this.isExcluded) this.version = -1;
+    this.isExcluded = isExcluded;
+  }
 
   /** Returns the index range of the origins for which `after < name <= upTo`. */
   find(after: string, upTo: string | undefined): IndexRange {
@@ -224,7 +248,8 @@ export class VectorFingerprinter {
     if (this.sums.length <= sorted.length) this.sums = new Float64Array(Math.ceil(1.25 * sorted.length) + 1);
     let sum = 0;
     for (let at = 0; at < sorted.length; at++) {
-      sum = add(sum, hashOf(sorted[at] as Origin, salt));
+      const origin = sorted[at] as Origin;
+      if (!this.isExcluded?.(origin)) sum = add(sum, hashOf(origin, salt));
       this.sums[at + 1] = sum;
     }
     this.version = version;

@@ -129,7 +129,7 @@ export class MemberLinks {
   private checkClock({ name }: MemberLink, time: number, maxDelayMs: number): void {
     const offsetMs = time - this.context.wallTime;
     if (offsetMs > MAX_SKEW_MS || offsetMs < -MAX_SKEW_MS - maxDelayMs)
-      this.context.outbox.onClockWarning?.({ kind: 'skew', neighbor: name, offsetMs });
+      this.context.outbox.onClockWarning?.({ neighbor: name, offsetMs });
   }
 
   /** Returns the time for a periodic keepalive, or 0 if the link has carried the time recently. */

@@ -3,6 +3,7 @@
 // epoch (epoch-index.ts), removes old epochs (origin-expiry.ts), and hides retried requests (retry-filter.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
+import { fingerprint } from '../hashing/fingerprint.js';
 import type { Membership } from '../membership/membership.js';
 import type { Mode, PublishedRequest } from '../mode.js';
 import type { Content } from '../protocol/content.js';
@@ -38,7 +39,6 @@ import { RetryFilter } from './retry-filter.js';
 /** The parts of `Broadcast` that `ClusterMode` uses. */
 interface ClusterModeHost extends EpochOrderHost {
   readonly membership: Membership | undefined;
-  issueRoute(): void;
 }
 
 /** The rules of one run of a node in a cluster. */
@@ -53,6 +53,7 @@ export class ClusterMode implements Mode {
   /** Undefined if the `originExpiry` setting is 0. */
   private readonly expiry: OriginExpiry | undefined;
   private order: EpochOrder | undefined;
+  private hasReceivedFingerprints = false;
   private retries: RetryFilter | undefined;
   /** The origin of the node's last message on disk. Undefined once the node has published a message in this run. */
   private previousOrigin: string | undefined;
@@ -66,7 +67,7 @@ export class ClusterMode implements Mode {
     validateClusterNodeName(context.name);
     this.origin = joinOrigin(context.name, drawEpoch(context.secureRandom(`epoch at ${context.now}`)));
     this.epochs = new EpochIndex(parts);
-    this.expiry = settings.originExpiry > 0 ? new OriginExpiry(parts, () => host.issueRoute()) : undefined;
+    this.expiry = settings.originExpiry > 0 ? new OriginExpiry(parts, (origin) => this.isRunning(origin)) : undefined;
   }
 
   start(restored: RestoredState | undefined): void {
@@ -124,12 +125,12 @@ export class ClusterMode implements Mode {
   }
 
   onStatus(packet: StatusContent, from: Peer): void {
+    if (packet.kind === 'fingerprints') this.hasReceivedFingerprints = true;
     if (packet.kind === 'pollReply') this.order?.onPollReply(packet.status.want, from);
   }
 
   endIteration(): void {
     this.order?.release();
-    this.expiry?.checkClock();
   }
 
   /** Reports a name conflict if another epoch of this node's name has published since this node started. */
@@ -153,15 +154,19 @@ export class ClusterMode implements Mode {
     return (member?.state === 'alive' ? this.parts.rumors.find(joinOrigin(name, member.epoch)) : undefined) ?? latest;
   }
 
-  /** Each restart adds an entry to the version vector. A fingerprint keeps idle traffic constant. */
+  /**
+   * Each restart adds an entry to the version vector. A fingerprint keeps idle traffic constant. It also carries the
+   * `declineToken`, which a neighbor needs if the neighbor sends fingerprints itself.
+   */
   get prefersFingerprint(): boolean {
-    return this.parts.rumors.origins.length > this.epochs.nodeCount;
+    const { origins, hasRemovedOrigins } = this.parts.rumors;
+    if (this.hasReceivedFingerprints || hasRemovedOrigins) return true;
+    return origins.length > this.epochs.nodeCount || origins.some(({ isSilent }) => isSilent);
   }
 
   // Expiry and retries.
 
   onOriginAdded(origin: Origin): void {
-    this.expiry?.onAdded(origin);
     this.epochs.add(origin);
   }
 
@@ -183,12 +188,17 @@ export class ClusterMode implements Mode {
     return this.expiry?.publishedAt(origin);
   }
 
-  refuses(name: string, nextId: number, publishedAt: number | undefined): boolean {
-    return this.expiry?.refuses(name, nextId, publishedAt) === true;
+  hasEnded(origin: string, publishedAt: number): boolean {
+    return this.expiry?.isOld(publishedAt) === true && !this.isRunning(origin);
   }
 
-  refusedEnd(name: string): number {
-    return this.expiry?.refusedEnd(name) ?? 0;
+  private isRunning(origin: string): boolean {
+    const member = this.host.membership?.find(nodeNameOf(origin));
+    return origin === this.origin || (member?.state === 'alive' && member.epoch === epochOf(origin));
+  }
+
+  get declineToken(): number {
+    return this.parts.rumors.hasRemovedOrigins ? fingerprint(this.origin) : 0;
   }
 
   isRetry(message: MessageRumor): boolean {

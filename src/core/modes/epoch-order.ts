@@ -60,11 +60,11 @@ export class EpochOrder implements Timer {
   /** Holds a rumor if it must wait for the previous epoch. Returns whether the rumor is held. */
   hold(rumor: Rumor, link: PreviousEpoch, from: Peer): boolean {
     if (rumor.id < this.nextIdOf(rumor.origin)) return false;
-    const { context, peers, vector } = this.parts;
+    const { context, peers, rumors, vector } = this.parts;
     const previous = joinOrigin(nodeNameOf(rumor.origin), link.epoch);
     const nextId = this.nextIdOf(previous);
     if (nextId > link.lastId) return false;
-    if (this.hasExpired(previous, link) && peers.isValidated(from) && this.skip(previous, link, from)) return false;
+    if (link.publishedAt > 0 && rumors.mayHaveForgotten(previous, link.publishedAt)) return false;
     this.host.receiver.ignore(rumor, from);
     const earlier = this.held.get(rumor.origin);
     if (earlier !== undefined && (peers.isValidated(earlier.from) || !peers.isValidated(from))) return true;
@@ -145,7 +145,7 @@ export class EpochOrder implements Timer {
   private skip(name: string, { lastId, publishedAt }: PreviousEpoch, from: Peer): boolean {
     const origin = this.parts.rumors.getOrAddOrigin(name, from);
     if (origin === undefined) return false;
-    // Without the time, the epoch would start to age again, and this node would offer it to joiners as recent.
+    // Without the time, the epoch would start to age again.
     if (publishedAt > 0) this.expiry?.record(origin, publishedAt);
     this.host.skipOrigin(origin, lastId + 1, 'unavailable', from);
     return true;
@@ -160,12 +160,6 @@ export class EpochOrder implements Timer {
     const polled = new Set(waiting.map(({ from }) => from).filter((peer) => peers.has(peer)));
     for (let at = 0; at < peers.count && polled.size < MAX_POLLED_PEERS; at++) polled.add(peers.at(at));
     for (const peer of polled) context.outbox.send(poll, peer);
-  }
-
-  /** Returns whether waiting is pointless, because this node would refuse the previous epoch's rumors as too old. */
-  private hasExpired(previous: string, { publishedAt }: PreviousEpoch): boolean {
-    const { rumors } = this.parts;
-    return rumors.find(previous) === undefined && publishedAt > 0 && this.expiry?.isOld(publishedAt) === true;
   }
 
   private nextIdOf(origin: string): number {

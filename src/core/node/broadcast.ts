@@ -5,6 +5,7 @@
 
 import { Backlog } from '../delivery/backlog.js';
 import type { NodeComponents } from '../delivery/components.js';
+import type { DeclinedOrigins } from '../delivery/declined-origins.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { ProgressTracker } from '../delivery/progress-tracker.js';
 import { ReplicaTracker } from '../delivery/replica-tracker.js';
@@ -167,6 +168,7 @@ export class Broadcast {
     const { context, peers, rumors } = this.parts;
     const vector = vectorOf(packet);
     if (vector === undefined) return;
+    if (this.parts.mode.declineToken !== undefined) this.updateDeclines(packet, from);
     this.progressTracker?.onStatus(vector, from);
     this.replicaTracker?.onStatus(vector, from);
     const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
@@ -177,6 +179,17 @@ export class Broadcast {
     // Neither node has any rumors, so there is no need to create the strategy.
     peers.markSynced(from);
     if (context.outbox.wants('in-sync')) context.outbox.emit({ kind: 'in-sync', with: from });
+  }
+
+  /** Keeps this node and a peer informed of the origins that the other one has removed (T10). */
+  private updateDeclines(packet: StatusContent, from: Peer): void {
+    const { scope, want } = statusOf(packet);
+    const token = packet.kind === 'fingerprints' ? packet.fingerprints.declineToken : undefined;
+    if (token) this.delivery.openDeclined(from)?.setToken(from, token);
+    // The peer has removed nothing, so it may have replaced the node that declined origins at this address.
+    else if (packet.kind === 'fingerprints' || (scope.kind === 'all' && want.length === 0))
+      this.declined?.removePeer(from);
+    else if (scope.kind === 'range' && this.parts.rumors.hasRemovedOrigins) this.history.declineRemoved(want, from);
   }
 
   /** Releases the rumors that were waiting, and sends the batched acknowledgments. */
@@ -247,12 +260,16 @@ export class Broadcast {
     return this.strategy.delivery;
   }
 
+  get declined(): DeclinedOrigins | undefined {
+    return this.dissemination?.delivery.declined;
+  }
+
   get receiver(): RumorReceiver {
     return (this.rumorReceiver ??= new RumorReceiver(this.parts, this));
   }
 
   get reconciliation(): Reconciliation {
-    return (this.vectorReconciliation ??= new Reconciliation(this.parts));
+    return (this.vectorReconciliation ??= new Reconciliation(this.parts, this));
   }
 
   get progress(): ProgressTracker {

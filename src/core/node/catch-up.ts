@@ -144,7 +144,7 @@ export class CatchUp implements CatchUpProgress {
 export function countWanted(rumors: RumorStore, origin: string, nextId: number, from: Peer): number {
   if (nextId > LIMITS.maxRumorId + 1) return 0;
   if (rumors.find(origin) === undefined && !rumors.wantsOrigin(origin, nextId, from)) return 0;
-  return Math.max(0, nextId - rumors.firstWantedId(origin));
+  return Math.max(0, nextId - rumors.nextIdOf(origin));
 }
 
 function coversAllOrigins({ after, upTo }: { readonly after: string; readonly upTo: string | undefined }): boolean {

@@ -22,7 +22,7 @@ import { describeHistory, solicitStatus } from '../delivery/statuses.js';
 import type { Membership } from '../membership/membership.js';
 import type { Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
-import type { GapReason } from '../protocol/events.js';
+import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
@@ -31,9 +31,11 @@ import {
   type HistoryRange,
   historyPacket,
   MAX_HISTORY_RANGES,
+  type Rumor,
   type Want,
   want,
 } from '../protocol/packet.js';
+import type { RumorRun } from '../protocol/rumor-run.js';
 import type { Timer } from '../protocol/timers.js';
 import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
 import { summarize } from '../rumors/log-entry.js';
@@ -91,7 +93,9 @@ export class History implements Timer {
     if (kind === 'list') this.onList(after, age, from);
     else if (kind === 'query') this.onQuery(ranges, from);
     else if (kind === 'fetch') for (const range of ranges) this.onFetch(range, from);
+    else if (kind === 'decline') for (const range of ranges) this.onDecline(range, from);
     else {
+      if (kind === 'offer' && this.parts.mode.declineToken) this.answerOffers(ranges, from);
       this.memberSearch?.onOffer(ranges, from);
       this.parts.mode.onHistoryOffer?.(ranges, from);
       for (const range of ranges) this.onAnswer(range, from, kind === 'start');
@@ -191,6 +195,58 @@ export class History implements Timer {
     this.node.delivery.sendFrom(name, firstId, from);
   }
 
+  // Origins that one of two neighbors has removed (T10).
+
+  private onDecline({ origin: name, nextId }: HistoryRange, from: Peer): void {
+    const origin = this.parts.rumors.find(name);
+    if (origin !== undefined) this.node.delivery.onDeclined(origin, from, nextId);
+  }
+
+  /** Declines the entries of a peer's version vector whose rumors this node has removed or refused. */
+  declineRemoved(entries: readonly Want[], to: Peer): void {
+    const { rumors } = this.parts;
+    const ranges = entries
+      .filter(({ identifier, nextId }) => nextId > 1 && !rumors.find(identifier) && rumors.declines(identifier, nextId))
+      .map(({ identifier, nextId }) => this.requestFor({ origin: identifier, wantedId: nextId }));
+    this.send('decline', ranges, to);
+  }
+
+  /** Requests or declines each offered origin that is absent from this node's version vector. */
+  private answerOffers(offers: readonly HistoryRange[], from: Peer): void {
+    if (!this.isTrusted(from)) return;
+    const { context, rumors, vector } = this.parts;
+    const requests: Want[] = [];
+    for (const { origin: name, firstId, nextId, publishedAt } of offers) {
+      const known = rumors.find(name);
+      if (known === undefined ? rumors.declines(name, nextId) : known.isAdvertised) continue;
+      if (known === undefined && rumors.mayHaveForgotten(name, publishedAt)) rumors.refuse(name, nextId);
+      else if (firstId <= this.nextIdOf(name) && rumors.getOrAddOrigin(name, from))
+        requests.push(want(name, this.nextIdOf(name)));
+    }
+    if (requests.length > 0) context.outbox.send(vector.withEntries(requests), from);
+    this.declineRemoved(
+      offers.map(({ origin, nextId }) => want(origin, nextId)),
+      from,
+    );
+  }
+
+  /**
+   * Drops a run that starts with a message from before the horizon. For an unknown origin, the peer's offer shows
+   * whether the origin has published since. If it has, the node skips the old messages to reach the later ones.
+   */
+  dropForgotten(run: RumorRun, from: Peer): DropReason {
+    const { context, rumors } = this.parts;
+    const { origin: name, id } = run[0];
+    const origin = rumors.find(name);
+    context.outbox.onLimit?.('tombstones');
+    if (id !== this.nextIdOf(name) || !this.isTrusted(from)) return 'expired';
+    const last = run.findLast(({ cluster }) => rumors.mayHaveForgotten(name, cluster?.publishedAt)) as Rumor;
+    if (origin === undefined)
+      this.send('query', [this.requestFor({ origin: name, wantedId: LIMITS.maxRumorId })], from);
+    else this.node.skipOrigin(origin, last.id + 1, 'unavailable', from);
+    return 'expired';
+  }
+
   // Waiting for a missing ID.
 
   private onAnswer(range: HistoryRange, from: Peer, isFetched: boolean): void {
@@ -211,14 +267,12 @@ export class History implements Timer {
   }
 
   /** Returns whether an offer shows that rumors are missing for good, and is credible enough to act on. */
-  private mayOpen({ origin, firstId, nextId, publishedAt }: HistoryRange, from: Peer): boolean {
+  private mayOpen({ origin, firstId, nextId }: HistoryRange, from: Peer): boolean {
     const { context, mode, rumors } = this.parts;
     if (origin === context.origin && !mode.mayRecoverOwnRumors) return false;
     const isTrusted = this.isTrusted(from);
     const isUnknown = rumors.find(origin) === undefined;
-    // Check the time first, because a recent time overrides an earlier refusal, which a forged rumor may have caused.
-    const isExpired = firstId > 1 && isUnknown && isTrusted && mode.refuses?.(origin, nextId, publishedAt) === true;
-    if (isExpired || (firstId > 1 && isUnknown && rumors.declines(origin, nextId))) return this.refuse(origin, from);
+    if (firstId > 1 && isUnknown && rumors.declines(origin, nextId)) return this.refuse(origin, from);
     if (firstId <= this.nextIdOf(origin)) return false;
     if (!isTrusted) {
       context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
@@ -230,9 +284,10 @@ export class History implements Timer {
     return false;
   }
 
-  /** Declines a removed or expired origin, so that the peer stops offering it. */
+  /** Declines a removed origin, so that the peer stops offering it. In a cluster, `answerOffers` has done so. */
   private refuse(origin: string, from: Peer): false {
-    this.parts.context.outbox.send(this.parts.vector.withEntry(want(origin, DECLINED_ID)), from);
+    if (!this.parts.mode.declineToken)
+      this.parts.context.outbox.send(this.parts.vector.withEntry(want(origin, DECLINED_ID)), from);
     return false;
   }
 

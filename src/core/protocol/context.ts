@@ -37,11 +37,11 @@ export interface ExpiredAddress {
 }
 
 /** A sign that this node's clock or another node's clock is wrong. */
-export type ClockWarning =
-  /** A neighbor's clock is ahead of this node's clock by `offsetMs`, or behind if the value is negative. */
-  | { readonly kind: 'skew'; readonly neighbor: string; readonly offsetMs: number }
-  /** The node refused an origin, because a rumor was published `ageMs` ago according to this node's clock. */
-  | { readonly kind: 'expired'; readonly origin: string; readonly ageMs: number };
+export interface ClockWarning {
+  readonly neighbor: string;
+  /** Time by which the neighbor's clock is ahead of this node's clock, in milliseconds. Negative if it is behind. */
+  readonly offsetMs: number;
+}
 
 /** An `Outbox` that enforces the amplification limit on packets to unvalidated peers. */
 export interface GuardedOutbox extends Outbox {

@@ -122,6 +122,8 @@ export interface Fingerprints {
   /** Random salt for the hash. The salt changes regularly, so that an attacker cannot choose names that collide. */
   readonly salt: number;
   readonly ranges: readonly RangeFingerprint[];
+  /** Identifies the run for which the sender's `decline` messages hold. Set if a cluster node has removed origins. */
+  readonly declineToken?: number | undefined;
 }
 
 /** The IDs of one origin that a node can send. In a request, both IDs are the first ID that the node wants. */
@@ -138,9 +140,10 @@ export interface HistoryRange {
 export interface HistoryMessage {
   /**
    * An `offer` answers a `query` or a Status, and a `start` answers a `fetch`. A `list` asks for the version vector
-   * entries whose names follow `after`, as they were `age` milliseconds ago.
+   * entries whose names follow `after`, as they were `age` milliseconds ago. A `decline` states that the sender has
+   * removed the origins and wants none of their rumors below `nextId`.
    */
-  readonly kind: 'offer' | 'query' | 'fetch' | 'start' | 'list';
+  readonly kind: 'offer' | 'query' | 'fetch' | 'start' | 'list' | 'decline';
   readonly ranges: readonly HistoryRange[];
   readonly after: string;
   readonly age: number;
@@ -681,5 +684,5 @@ export function vectorOf(packet: StatusContent): Status | undefined {
   return isReply && packet.status.want.length > 0 ? packet.status : undefined;
 }
 
-/** The next ID with which a partial Status declines an origin that its sender has evicted or considers expired. */
+/** The next ID with which a partial Status declines an origin that its sender has removed. */
 export const DECLINED_ID = 0;

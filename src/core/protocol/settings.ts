@@ -330,9 +330,9 @@ export const SETTING_DEFINITIONS = {
   originExpiry: {
     type: 'duration',
     description:
-      'Age after which an origin expires in a cluster, measured from the publication of its newest rumor. ' +
-      'An expired origin is no longer offered to peers, and is removed once none of its messages is retained. ' +
-      'Use the same value on all nodes, well above the longest outage and the difference between their clocks. ' +
+      'Age after which an origin counts as silent in a cluster, measured from the publication of its newest rumor. ' +
+      'A node removes a silent origin once it retains none of its messages, or if the table of origins is full. ' +
+      'Retained messages are replicated whatever their age. ' +
       'Set to 0 to disable expiry.',
     default: 604_800_000,
     min: 0,

@@ -326,8 +326,8 @@ export interface DurableLog {
   onConflict(): void;
   /** Persists the state of an origin that has just been removed, or has been added again. */
   persistOrigin?(origin: RestoredOrigin): void;
-  /** Deletes everything that is stored about a removed origin, except for its messages. */
-  forgetOrigin?(name: string): void;
+  /** Deletes everything that is stored about a removed origin, except for its messages. Saves the horizon first. */
+  forgetOrigin?(name: string, horizon: number | undefined): void;
 }
 
 /** Reads evicted rumors from persistent storage in the background, so that they can still be sent to peers. */
@@ -357,6 +357,8 @@ export interface RestoredState {
   readonly entries: RestoredEntries;
   /** Per-origin state that the log entries do not contain, such as routes. */
   readonly origins: readonly RestoredOrigin[];
+  /** See `Tombstones.horizon`. */
+  readonly horizon?: number | undefined;
   /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
   /** The addresses that `Membership.listRejoinAddresses` returned in the previous run. */

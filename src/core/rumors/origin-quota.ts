@@ -8,7 +8,7 @@
 // Anti-entropy then delivers the refused origin. A flood costs one pass over the table per period, whatever its rate.
 //
 // Invariants:
-// 1. The node's own origin and the oldest quarter of each pool are never evicted.
+// 1. The node's own origin is never evicted. In the oldest quarter of each pool, only silent origins are evicted.
 // 2. Discovered peers displace the origins of trusted peers only to obtain their first batch of slots.
 
 import type { Context, Peer } from '../protocol/context.js';
@@ -102,12 +102,18 @@ export class OriginQuota implements Timer {
     this.context.timers.armBy(this, this.context.now + PERIOD_MS);
   }
 
-  /** Evicts `count` origins of a pool. Each is the oldest origin of the peer that has the most origins left. */
+  /**
+   * Evicts `count` origins of a pool, starting with the silent ones. Each further victim is the oldest origin of the
+   * peer that has the most origins left.
+   */
   private evict(pool: readonly Origin[], poolSize: number, count: number): void {
     if (count <= 0) return;
-    const groups = this.groupByIntroducer(pool.slice(Math.floor(poolSize * PROTECTED_FRACTION)));
-    groups.sort((a, b) => b.length - a.length);
-    const victims: string[] = [];
+    const silent = pool.filter(({ name, isSilent }) => isSilent && name !== this.context.origin);
+    // This node's earlier epochs go last, because it may have their only copy.
+    silent.sort((a, b) => Number(a.introducedBy === undefined) - Number(b.introducedBy === undefined));
+    const victims = silent.slice(0, count).map(({ name }) => name);
+    const active = pool.slice(Math.floor(poolSize * PROTECTED_FRACTION)).filter(({ isSilent }) => !isSilent);
+    const groups = this.groupByIntroducer(active).sort((a, b) => b.length - a.length);
     for (let level = groups[0]?.length ?? 0; level > 0 && victims.length < count; level--)
       for (const group of groups) {
         if (group.length < level || victims.length === count) break;

@@ -51,10 +51,8 @@ export class Origin {
    * message could otherwise never accept the later ones.
    */
   sendsPlaceholders = false;
-  /** Whether the newest rumor is so old that the version vector omits the origin (see origin-expiry.ts). */
-  isStale = false;
-  /** Set if a tombstone showed that the origin had rumors. The field is only declared, so that it takes no space. */
-  declare wasRemoved?: true;
+  /** Whether the newest rumor is older than `originExpiry` (see origin-expiry.ts). */
+  isSilent = false;
   /** The evicted messages that no neighbor has yet. The field is only declared, so that it takes no space. */
   declare private held?: HeldMessages | undefined;
   private messages = new MessageIndex();
@@ -76,7 +74,7 @@ export class Origin {
 
   /** Whether the origin appears in the full version vector. */
   get isAdvertised(): boolean {
-    return this.nextId > 1 && !this.isStale;
+    return this.nextId > 1;
   }
 
   /** Whether the log contains a message of this origin, in memory or on disk. */

@@ -113,6 +113,7 @@ export class RumorStore {
   restore(restored: RestoredState, durable: DurableLog, gate: AppendListener): void {
     const { entries, losses } = restored;
     this.log.restore(entries);
+    if (restored.horizon !== undefined) this.openTombstones().horizon = restored.horizon;
     this.restoreOrigins(restored);
     this.losses = losses;
     for (const origin of this.origins)
@@ -236,7 +237,6 @@ export class RumorStore {
     if (this.find(rumor.origin) !== undefined) return undefined;
     const nextId = this.tombstones?.nextIdOf(rumor.origin);
     if (nextId !== undefined && rumor.id < nextId) return 'duplicate';
-    if (this.policy.refuses?.(rumor.origin, rumor.id + 1, rumor.cluster?.publishedAt)) return 'expired';
     return nextId === undefined || this.getOrAddOrigin(rumor.origin, from) !== undefined ? undefined : 'origins-full';
   }
 
@@ -245,14 +245,29 @@ export class RumorStore {
     return this.find(name)?.nextId ?? this.tombstones?.nextIdOf(name) ?? 1;
   }
 
-  /** Returns whether the rumors of an unknown origin below `nextId` were all accepted earlier or are too old. */
+  /** Returns whether the rumors of an unknown origin below `nextId` were all accepted earlier or have been refused. */
   declines(name: string, nextId: number): boolean {
-    return nextId <= this.firstWantedId(name);
+    return nextId <= (this.tombstones?.declinedEnd(name) ?? 1);
   }
 
-  /** Like `nextIdOf`, but also passes over the rumors that were refused because they are too old. */
-  firstWantedId(name: string): number {
-    return Math.max(this.nextIdOf(name), this.policy.refusedEnd?.(name) ?? 0);
+  /** Whether an origin that is absent from the version vector may be one that this node does not want. */
+  get hasRemovedOrigins(): boolean {
+    return this.tombstones !== undefined;
+  }
+
+  /** Returns whether this node may have delivered a message with this time, and deleted its origin's tombstone since. */
+  mayHaveForgotten(name: string, publishedAt: number | undefined): boolean {
+    const { tombstones } = this;
+    if (tombstones?.horizon === undefined || publishedAt === undefined || publishedAt > tombstones.horizon)
+      return false;
+    if (tombstones.nextIdOf(name) !== undefined || this.find(name)?.hasMessages) return false;
+    return this.policy.hasEnded?.(name, publishedAt) === true;
+  }
+
+  /** Declines an unknown origin's rumors below `nextId` because they precede the horizon, and reports the limit. */
+  refuse(name: string, nextId: number): void {
+    this.openTombstones().refuse(name, nextId);
+    this.context.outbox.onLimit?.('tombstones');
   }
 
   /** Returns whether to request an unknown origin from a peer whose next ID for that origin is `nextId`. */
@@ -273,7 +288,6 @@ export class RumorStore {
     const origin = this.admit(name, from, this.peers.isTrusted(from));
     if (nextId === undefined) return origin;
     origin.skipTo(nextId);
-    if (nextId > 1) origin.wasRemoved = true;
     this.version++;
     this.tombstones?.delete(name);
     this.log.durable?.persistOrigin?.({ name, nextId, nextHop: from });
@@ -324,12 +338,15 @@ export class RumorStore {
       this.reorderBuffer?.removeBelow(name, Number.POSITIVE_INFINITY);
       (this.freeSlots ??= []).push(slot);
       this.earlyBytes -= origin.earlyBytes;
+      const publishedAt = this.policy.publishedAtOf?.(origin);
+      this.openTombstones().add(name, { nextId, publishedAt, logEnd: origin.hasMessages ? this.log.next : 0 });
       this.policy.onOriginRemoved?.(origin);
-      this.addTombstone(name, nextId, origin.hasMessages ? this.log.next : 0);
       if (introducedBy !== undefined && !this.peers.isTrusted(introducedBy))
         this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
     }
-    for (const name of this.tombstones?.trim(this.log.oldest) ?? []) durable?.forgetOrigin?.(name);
+    const tombstones = this.openTombstones();
+    const forgotten = tombstones.trim(this.log.oldest, (name, time) => this.policy.hasEnded?.(name, time) === true);
+    for (const name of forgotten) durable?.forgetOrigin?.(name, tombstones.horizon);
   }
 
   /**
@@ -348,9 +365,8 @@ export class RumorStore {
     return { name, nextId, nextHop, publishedAt: this.policy.publishedAtOf?.(origin) };
   }
 
-  private addTombstone(name: string, nextId: number, logEnd: number): void {
-    this.tombstones ??= new Tombstones(TOMBSTONES_PER_ORIGIN * this.limits.origins);
-    this.tombstones.add(name, nextId, logEnd);
+  private openTombstones(): Tombstones {
+    return (this.tombstones ??= new Tombstones(TOMBSTONES_PER_ORIGIN * this.limits.origins));
   }
 
   /** Accepts and returns an origin's next rumor if it is in the reorder buffer. Otherwise, returns undefined. */
@@ -374,7 +390,7 @@ export class RumorStore {
   /** Returns the parts of a range of IDs that this node has neither accepted nor buffered. */
   listMissing(name: string, { from, to }: IdRange): IdRange[] {
     const missing: { from: number; to: number }[] = [];
-    for (let id = Math.max(from, this.firstWantedId(name)); id < to; id++) {
+    for (let id = Math.max(from, this.nextIdOf(name)); id < to; id++) {
       if (this.reorderBuffer?.get(name, id, this.context.now) !== undefined) continue;
       const last = missing.at(-1);
       if (last?.to === id) last.to++;
@@ -431,8 +447,13 @@ export class RumorStore {
   /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
   private restoreOrigins({ nextIds, entries, origins }: RestoredState): void {
     const nextHops = new Map<string, Peer | undefined>();
-    for (const { name, nextId, nextHop, isRemoved } of origins) {
-      if (isRemoved) this.addTombstone(name, nextId, entries.messagesByOrigin.has(name) ? entries.end : 0);
+    for (const { name, nextId, nextHop, publishedAt, isRemoved } of origins) {
+      if (isRemoved)
+        this.openTombstones().add(name, {
+          nextId,
+          publishedAt,
+          logEnd: entries.messagesByOrigin.has(name) ? entries.end : 0,
+        });
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
@@ -572,10 +593,8 @@ export interface OriginPolicy {
   recordPublication?(origin: Origin, publishedAt: number | undefined): void;
   /** Returns the time from which an origin ages. */
   publishedAtOf?(origin: Origin): number | undefined;
-  /** Returns whether to refuse an unknown origin because the rumor before `nextId` is too old. */
-  refuses?(name: string, nextId: number, publishedAt: number | undefined): boolean;
-  /** Returns the ID below which the rumors of an unknown origin have been refused, or 0. */
-  refusedEnd?(name: string): number;
+  /** Returns whether an origin that last published at this time is silent and is not known to be running. */
+  hasEnded?(name: string, publishedAt: number): boolean;
 }
 
 /**

@@ -96,7 +96,7 @@ export class LocalVersionVector {
     let bytesLeft = bytes;
     const add = (origin: Origin): void => {
       const entry = wantOf(origin);
-      if (entry.nextId <= 1 || (origin.isStale && !listed.has(origin))) return;
+      if (entry.nextId <= 1) return;
       bytesLeft -= sizeOfWant(entry);
       if (bytesLeft >= 0) wants.push(entry);
     };

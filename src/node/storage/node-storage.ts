@@ -212,8 +212,8 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.peerStore.recordOrigin(origin);
   }
 
-  forgetOrigin(name: string): void {
-    this.peerStore.forgetOrigin(name);
+  forgetOrigin(name: string, horizon: number | undefined): void {
+    this.peerStore.forgetOrigin(name, horizon);
     this.store.forgetOrigin(name);
   }
 

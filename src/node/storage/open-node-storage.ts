@@ -54,6 +54,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     entries,
     origins,
     peers: peerStore.peersOf('discovered').map(peerOf),
+    horizon: peerStore.horizon,
     members: peerStore.members,
     nextOwnId: progress?.nextOwnId,
     lastOwnOrigin: store.metadata.get(LAST_OWN_ORIGIN_KEY),

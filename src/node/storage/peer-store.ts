@@ -11,6 +11,8 @@ import type { StorageHost } from './storage-host.js';
 
 const PEER_PREFIX = 'peer/';
 const ORIGIN_PREFIX = 'origin/';
+/** Metadata key of the time that replaces the deleted tombstones, in Unix milliseconds. */
+const HORIZON_KEY = 'horizon';
 /** Metadata key of the JSON array of member addresses through which the node can rejoin its cluster. */
 const MEMBERS_KEY = 'members';
 /** Metadata key that records which rumors the log has lost: only this node's own rumors, or rumors from any origin. */
@@ -110,7 +112,13 @@ export class PeerStore {
       else this.recordOrigin(origin, MIN_RECORDED_ID_ADVANCE, node.settings.originExpiry * MIN_RECORDED_AGE_FRACTION);
   }
 
-  forgetOrigin(name: string): void {
+  get horizon(): number | undefined {
+    const value = this.store.metadata.get(HORIZON_KEY);
+    return value === undefined ? undefined : Number(value);
+  }
+
+  forgetOrigin(name: string, horizon: number | undefined): void {
+    this.store.setMetadata(HORIZON_KEY, horizon?.toString());
     this.origins.delete(name);
     this.store.setMetadata(ORIGIN_PREFIX + name, undefined);
   }

@@ -502,6 +502,7 @@ export interface History {
    * - 2 (fetch): asks for a start, and for the rumors from `first_id` or from the receiver's history start on.
    * - 3 (start): an offer that answers a fetch.
    * - 4 (list): asks for a Status with the version vector entries whose names follow `after`.
+   * - 5 (decline): states that the sender has removed the origins and wants none of their rumors below `next_id`.
    */
   kind?:
     | number
@@ -558,6 +559,11 @@ export interface Fingerprints {
     | undefined;
   /** The fingerprint of each range of origin names. */
   ranges: RangeFingerprint[];
+  /**
+   * A nonzero number below 2^53 that identifies the sender's run. Set only by a cluster node that has removed origins.
+   * The sender's `decline` messages hold for as long as this number stays the same.
+   */
+  declineToken?: bigint | undefined;
 }
 
 /** A hash of the version vector entries in one range of origin names. */
@@ -3729,7 +3735,7 @@ export const StatusRange: MessageFns<StatusRange> = {
 };
 
 function createBaseFingerprints(): Fingerprints {
-  return { salt: undefined, ranges: [] };
+  return { salt: undefined, ranges: [], declineToken: undefined };
 }
 
 export const Fingerprints: MessageFns<Fingerprints> = {
@@ -3739,6 +3745,12 @@ export const Fingerprints: MessageFns<Fingerprints> = {
     }
     for (const v of message.ranges) {
       RangeFingerprint.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.declineToken !== undefined) {
+      if (BigInt.asUintN(64, message.declineToken) !== message.declineToken) {
+        throw new globalThis.Error("value provided for field message.declineToken of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.declineToken);
     }
     return writer;
   },
@@ -3772,6 +3784,14 @@ export const Fingerprints: MessageFns<Fingerprints> = {
             message.ranges.push(RangeFingerprint.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.declineToken = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3790,6 +3810,11 @@ export const Fingerprints: MessageFns<Fingerprints> = {
       ranges: globalThis.Array.isArray(object?.ranges)
         ? object.ranges.map((e: any) => RangeFingerprint.fromJSON(e))
         : [],
+      declineToken: isSet(object.declineToken)
+        ? BigInt(object.declineToken)
+        : isSet(object.decline_token)
+        ? BigInt(object.decline_token)
+        : undefined,
     };
   },
 
@@ -3801,6 +3826,9 @@ export const Fingerprints: MessageFns<Fingerprints> = {
     if (message.ranges?.length) {
       obj.ranges = message.ranges.map((e) => RangeFingerprint.toJSON(e));
     }
+    if (message.declineToken !== undefined) {
+      obj.declineToken = message.declineToken.toString();
+    }
     return obj;
   },
 
@@ -3811,6 +3839,9 @@ export const Fingerprints: MessageFns<Fingerprints> = {
     const message = createBaseFingerprints();
     message.salt = object.salt ?? undefined;
     message.ranges = object.ranges?.map((e) => RangeFingerprint.fromPartial(e)) || [];
+    message.declineToken = (object.declineToken !== undefined && object.declineToken !== null)
+      ? BigInt(object.declineToken)
+      : undefined;
     return message;
   },
 };

@@ -1,0 +1,122 @@
+// Tests that history survives the replacement of members whatever its age, and that it causes no idle traffic.
+
+import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { rumor } from '../../src/core/protocol/packet.js';
+import type { Settings } from '../../src/core/protocol/settings.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
+
+const WEEK_MS = 7 * 86_400_000;
+
+/** Returns an epoch whose sort order is unrelated to the order of the runs. */
+function epochOfRun(run: number): string {
+  return (Math.imul(run, 2_654_435_761) >>> 0).toString(16).padStart(16, '0');
+}
+
+/** Gives a node two messages from each of a publisher's runs, which ended five weeks ago. */
+function addHistory(member: MemoryNode, from: MemoryNode, runs: number): void {
+  member.command((node) => {
+    for (let run = 0; run < runs; run++)
+      for (const id of [1, 2]) {
+        const publishedAt = VIRTUAL_EPOCH_MS - 5 * WEEK_MS + run * 1_000;
+        const previous =
+          run > 0 && id === 1 ? { epoch: epochOfRun(run - 1), lastId: 2, publishedAt: publishedAt - 1_000 } : undefined;
+        const fields = { publishedAt, requestId: '', requestIndex: 0, previous };
+        node.receive(rumor(joinOrigin('ann', epochOfRun(run)), id, `${run}.${id}`, undefined, fields), from.address);
+      }
+  });
+}
+
+describe.each([true, false])('old history (membership: %s)', (hasMembership) => {
+  /** Creates two members that have received the history. The options apply to the second member, except the clock. */
+  function createCluster(runs: number, { loss = 0, settings = {}, firstClockOffsetMs = 0 } = {}) {
+    const network = new MemoryNetwork(runs, { loss, delay: { min: 2, max: 5 } }, 'test');
+    let starts = 0;
+    const start = (index: number, seed: number, changes: Partial<Settings> = {}): MemoryNode => {
+      const member = network.spawn({
+        name: `n${index}`,
+        index,
+        start: starts++,
+        settings: changes,
+        toWall: (at) => VIRTUAL_EPOCH_MS + at + (index === 0 ? firstClockOffsetMs : 0),
+        ...(hasMembership
+          ? { strategy: BUILT_IN_STRATEGIES.tree, membership: { seeds: [String(seed)], tags: {}, isSeed: index < 2 } }
+          : { peers: [seed] }),
+      });
+      member.command((node) => node.checkStartup(() => true));
+      return member;
+    };
+    const [first, second] = [start(0, 1), start(1, 0, settings)];
+    network.run(5_000);
+    addHistory(first, second, runs);
+    addHistory(second, first, runs);
+    network.run(90_000);
+    const awaitHistory = ({ node }: MemoryNode): void => {
+      const catchUp = node.observeCatchUp(network.now);
+      const isReady = () =>
+        hasMembership ? node.startupWait === undefined : catchUp.findEnd(network.now) !== undefined;
+      network.runUntil(isReady, 60_000);
+      expect(isReady()).toBe(true);
+    };
+    return { network, start, first, second, awaitHistory };
+  }
+
+  test.each([
+    [3, 0],
+    [100, 0.1],
+    [1_200, 0],
+  ])('%i runs pass through a chain of replacements in order (packet loss %d)', { tags: ['slow'] }, (runs, loss) => {
+    const { start, first, second, awaitHistory } = createCluster(runs, { loss });
+    first.stop();
+    let last = second;
+    for (const index of [2, 3]) {
+      const joiner = start(index, index - 1);
+      awaitHistory(joiner);
+      expect(joiner.texts().length).toBe(2 * runs);
+      expect(joiner.texts()).toEqual(first.texts());
+      last.stop();
+      last = joiner;
+    }
+  });
+
+  test.each([0, -10 * WEEK_MS])(
+    'idle traffic stays constant with different retention (clock offset %i)',
+    { tags: ['slow'] },
+    (firstClockOffsetMs) => {
+      const [few, many] = [2, 2_000].map((runs) => {
+        const { network, second } = createCluster(runs, { settings: { maxLogEntries: runs }, firstClockOffsetMs });
+        const before = network.sentBytes;
+        network.run(30_000);
+        expect(second.node.vector().length).toBeLessThan(runs);
+        expect(second.node.log.next).toBe(2 * runs);
+        return network.sentBytes - before;
+      });
+      expect(many).toBeLessThan(1.2 * (few as number));
+    },
+  );
+
+  test('a replacement receives the history that its predecessor at the same address had deleted', () => {
+    const { start, first, second, awaitHistory } = createCluster(50, { settings: { maxLogEntries: 4 } });
+    second.stop();
+    const replacement = start(1, 0);
+    awaitHistory(replacement);
+    expect(replacement.texts()).toEqual(first.texts());
+  });
+
+  test('a stopping member hands over only the old history that its neighbor has never had', () => {
+    const { network, first, second } = createCluster(50, { settings: { maxLogEntries: 4 } });
+    addHistory(first, second, 60);
+    first.command((node) => node.drain());
+    network.runUntil(() => first.node.drainReport !== undefined, 30_000);
+    expect([first.node.drainReport?.remainingMessages, second.node.log.next]).toEqual([0, 120]);
+  });
+
+  test('joinHistory applies to each old run', () => {
+    const { start, awaitHistory } = createCluster(3);
+    const joiner = start(2, 1, { joinHistory: 1 });
+    awaitHistory(joiner);
+    expect(joiner.texts().filter((text) => /^\d\.\d$/.test(text))).toEqual(['0.2', '1.2', '2.2']);
+  });
+});
