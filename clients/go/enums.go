@@ -84,6 +84,9 @@ const (
 	// MessageReset reports that a watch continues in a different log, so messages may be repeated or missing. The entry
 	// passes every filter. It has only a ResumeToken and, in a watch of a network, a Node.
 	MessageReset = pb.MessageKind_MESSAGE_KIND_RESET
+	// MessageTruncated reports to a reader of the whole log that retention has deleted older messages. The entry has no
+	// origin and no text.
+	MessageTruncated = pb.MessageKind_MESSAGE_KIND_TRUNCATED
 )
 
 // Reasons for skipping rumors, for the Reason field of a Gap.

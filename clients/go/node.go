@@ -173,9 +173,14 @@ const pageSize = 1_000
 
 // Messages returns an iterator over the messages in the node's log that match filter, oldest first. A nil filter
 // matches all messages. The iterator fetches pages as needed and stops after yielding an error.
+//
+// If retention has deleted older messages, the first entry has the kind [MessageTruncated].
 func (n *Node) Messages(ctx context.Context, filter *pb.MessageFilter) iter.Seq2[*pb.NodeMessage, error] {
 	return paginate(func(token string) ([]*pb.NodeMessage, string, error) {
 		page, err := n.RPC.ListMessages(ctx, &pb.ListMessagesRequest{PageSize: pageSize, PageToken: token, Filter: filter})
+		if page.GetTruncated() {
+			page.Messages = append([]*pb.NodeMessage{{Kind: MessageTruncated}}, page.Messages...)
+		}
 		return page.GetMessages(), page.GetNextPageToken(), err
 	})
 }

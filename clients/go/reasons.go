@@ -9,6 +9,7 @@ const (
 	ReasonClosed               = "CLOSED"
 	ReasonCorruptFile          = "CORRUPT_FILE"
 	ReasonDiskFailed           = "DISK_FAILED"
+	ReasonDiskFull             = "DISK_FULL"
 	ReasonDownloadCanceled     = "DOWNLOAD_CANCELED"
 	ReasonFileChanged          = "FILE_CHANGED"
 	ReasonHandoverFailed       = "HANDOVER_FAILED"

@@ -109,7 +109,7 @@ func (option watchOption) applyToWatch(w *Watch) { option(w) }
 const defaultVirtualTimeout = time.Minute
 
 // FromBeginning starts the watch at the oldest message in the node's log. By default, a watch delivers only new
-// messages.
+// messages. If retention has deleted older messages, the first entry has the kind [MessageTruncated].
 func FromBeginning() WatchOption {
 	return watchOption(func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = "", true })
 }
@@ -359,14 +359,11 @@ func (w *Watch) openStream() (*pb.WatchRumorsResponse, error) {
 	return first, nil
 }
 
-// read stores the response's resume token and returns the messages that are not duplicates, or a reset entry.
+// read stores the response's resume token and returns the messages that are not duplicates, or its notices.
 func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
-	messages := response.GetBatch().GetMessages()
+	messages := entriesOf(response)
 	// The rumors that precede the watch would otherwise look new in a later log.
 	w.dedup.markSeen(response.GetSubscribed().GetVersionVector())
-	if response.GetSubscribed().GetLogReset() {
-		messages = []*pb.NodeMessage{{Kind: MessageReset, ResumeToken: response.ResumeToken}}
-	}
 	var fresh []*pb.NodeMessage
 	for _, message := range messages {
 		if w.dedup.add(message) {
@@ -380,10 +377,25 @@ func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 	return fresh
 }
 
+// entriesOf returns the messages of a response, or the entries that report a reset and a truncation.
+func entriesOf(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
+	entries := response.GetBatch().GetMessages()
+	if response.GetSubscribed().GetLogReset() {
+		entries = append(entries, &pb.NodeMessage{Kind: MessageReset, ResumeToken: response.ResumeToken})
+	}
+	if response.GetSubscribed().GetTruncated() {
+		entries = append(entries, &pb.NodeMessage{Kind: MessageTruncated, ResumeToken: response.ResumeToken})
+	}
+	return entries
+}
+
 // resume resubscribes with exponential backoff while errors are transient. It returns nil on success or when the
 // context is done. It returns TIMED_OUT if the node is unavailable for longer than the watch's timeout, in real time.
 func (s *subscription) resume(cause error, subscribe, awaitItem func() error) error {
 	since := time.Now()
+	if !s.isVirtual && ReasonOf(wrap(cause)) == ReasonDiskFull {
+		since = s.readStartedAt // Such a node accepts every subscription, which must not restart the timeout.
+	}
 	for failure := wrap(cause); failure != nil; failure = s.resubscribe(subscribe, awaitItem) {
 		var e *Error
 		if s.ctx.Err() != nil {

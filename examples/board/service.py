@@ -40,7 +40,7 @@ async def record(database: sqlite3.Connection, address: str) -> None:
                     raise
                 await asyncio.sleep(0.2)
         async for message in watch:
-            if message.kind in (peerster.MessageKind.RESET, peerster.MessageKind.GAP):
+            if message.kind in (peerster.MessageKind.RESET, peerster.MessageKind.GAP, peerster.MessageKind.TRUNCATED):
                 raise RuntimeError(f"cannot record each delivery at {address} exactly once after {message}")
             with database:
                 database.execute("INSERT INTO deliveries VALUES (?, ?)", (message.text, address))

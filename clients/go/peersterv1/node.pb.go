@@ -14,6 +14,8 @@
 // - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
 //   `--max-connections` flag raises the limit. Metadata: `limit`.
 // - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+// - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
+//   Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
 // - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
 // - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
 // - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
@@ -77,6 +79,10 @@ const (
 	// is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
 	// libraries convert to this entry.
 	MessageKind_MESSAGE_KIND_RESET MessageKind = 5
+	// Not a message, but a notice to a reader of the whole log that retention has deleted older messages. The entry is
+	// never stored in a log. In a watch, it has the same fields as a reset entry. A single node sets `truncated` in
+	// Subscribed or ListMessagesResponse instead, which the client libraries convert to this entry.
+	MessageKind_MESSAGE_KIND_TRUNCATED MessageKind = 6
 )
 
 // Enum value maps for MessageKind.
@@ -88,6 +94,7 @@ var (
 		3: "MESSAGE_KIND_PRIVATE",
 		4: "MESSAGE_KIND_GAP",
 		5: "MESSAGE_KIND_RESET",
+		6: "MESSAGE_KIND_TRUNCATED",
 	}
 	MessageKind_value = map[string]int32{
 		"MESSAGE_KIND_UNSPECIFIED": 0,
@@ -96,6 +103,7 @@ var (
 		"MESSAGE_KIND_PRIVATE":     3,
 		"MESSAGE_KIND_GAP":         4,
 		"MESSAGE_KIND_RESET":       5,
+		"MESSAGE_KIND_TRUNCATED":   6,
 	}
 )
 
@@ -2471,7 +2479,10 @@ type ListMessagesResponse struct {
 	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	// A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
 	// this field, and only if `wait_timeout` expired. See NetworkService.Explain.
-	Explanation   string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	Explanation string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	// True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
+	// the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
+	Truncated     *bool `protobuf:"varint,5,opt,name=truncated,proto3,oneof" json:"truncated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2534,6 +2545,13 @@ func (x *ListMessagesResponse) GetExplanation() string {
 	return ""
 }
 
+func (x *ListMessagesResponse) GetTruncated() bool {
+	if x != nil && x.Truncated != nil {
+		return *x.Truncated
+	}
+	return false
+}
+
 // Request message for NodeService.WatchRumors.
 type WatchRumorsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2551,6 +2569,9 @@ type WatchRumorsRequest struct {
 	// Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
 	// (`*`) fails with INVALID_ARGUMENT if this field is set.
 	ReportCaughtUp bool `protobuf:"varint,5,opt,name=report_caught_up,json=reportCaughtUp,proto3" json:"report_caught_up,omitempty"`
+	// Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
+	// field if the caller cannot move to another node.
+	IgnoreFullDisk *bool `protobuf:"varint,6,opt,name=ignore_full_disk,json=ignoreFullDisk,proto3,oneof" json:"ignore_full_disk,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2616,6 +2637,13 @@ func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
 func (x *WatchRumorsRequest) GetReportCaughtUp() bool {
 	if x != nil {
 		return x.ReportCaughtUp
+	}
+	return false
+}
+
+func (x *WatchRumorsRequest) GetIgnoreFullDisk() bool {
+	if x != nil && x.IgnoreFullDisk != nil {
+		return *x.IgnoreFullDisk
 	}
 	return false
 }
@@ -2763,6 +2791,9 @@ type Subscribed struct {
 	// The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
 	// starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,3,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
+	// True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
+	// deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
+	Truncated     *bool `protobuf:"varint,4,opt,name=truncated,proto3,oneof" json:"truncated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2816,6 +2847,13 @@ func (x *Subscribed) GetVersionVector() []*VersionVectorEntry {
 		return x.VersionVector
 	}
 	return nil
+}
+
+func (x *Subscribed) GetTruncated() bool {
+	if x != nil && x.Truncated != nil {
+		return *x.Truncated
+	}
+	return false
 }
 
 // The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
@@ -6736,18 +6774,23 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
 	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
-	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xb9\x01\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xea\x01\n" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
 	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
-	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\x84\x02\n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation\x12!\n" +
+	"\ttruncated\x18\x05 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
+	"\n" +
+	"_truncated\"\xc8\x02\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
 	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12(\n" +
-	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\"\x9f\x02\n" +
+	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\x12-\n" +
+	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01B\x13\n" +
+	"\x11_ignore_full_disk\"\x9f\x02\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
@@ -6756,12 +6799,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x124\n" +
 	"\tcaught_up\x18\x05 \x01(\v2\x15.peerster.v1.CaughtUpH\x00R\bcaughtUp\x12!\n" +
 	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
-	"\x05event\"\x94\x01\n" +
+	"\x05event\"\xc5\x01\n" +
 	"\n" +
 	"Subscribed\x12\x1b\n" +
 	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +
 	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\x12F\n" +
-	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\n" +
+	"\x0eversion_vector\x18\x03 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x12!\n" +
+	"\ttruncated\x18\x04 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
+	"\n" +
+	"_truncated\"\n" +
 	"\n" +
 	"\bCaughtUp\"D\n" +
 	"\fMessageBatch\x124\n" +
@@ -6997,14 +7043,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\apayloadB\b\n" +
 	"\x06_epoch\"\x11\n" +
 	"\x0fShutdownRequest\"\x12\n" +
-	"\x10ShutdownResponse*\xa4\x01\n" +
+	"\x10ShutdownResponse*\xc0\x01\n" +
 	"\vMessageKind\x12\x1c\n" +
 	"\x18MESSAGE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12MESSAGE_KIND_RUMOR\x10\x01\x12\x17\n" +
 	"\x13MESSAGE_KIND_SIMPLE\x10\x02\x12\x18\n" +
 	"\x14MESSAGE_KIND_PRIVATE\x10\x03\x12\x14\n" +
 	"\x10MESSAGE_KIND_GAP\x10\x04\x12\x16\n" +
-	"\x12MESSAGE_KIND_RESET\x10\x05*\\\n" +
+	"\x12MESSAGE_KIND_RESET\x10\x05\x12\x1a\n" +
+	"\x16MESSAGE_KIND_TRUNCATED\x10\x06*\\\n" +
 	"\tGapReason\x12\x1a\n" +
 	"\x16GAP_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16GAP_REASON_UNAVAILABLE\x10\x01\x12\x17\n" +
@@ -7381,12 +7428,15 @@ func file_peerster_v1_node_proto_init() {
 	}
 	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[19].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[20].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 		(*WatchRumorsResponse_CaughtUp)(nil),
 	}
+	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[38].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),

@@ -14,6 +14,8 @@
 // - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
 //   `--max-connections` flag raises the limit. Metadata: `limit`.
 // - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+// - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
+//   Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
 // - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
 // - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
 // - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
@@ -173,8 +175,9 @@ type NodeServiceClient interface {
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
 	//     `newest_first` are set.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-	//     a different log. Metadata: `oldestOffset`.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+	//     token belongs to a different log. Metadata: `oldestOffset`.
+	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
 	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
 	// Streams messages as the node accepts them, including simple and private messages.
@@ -189,9 +192,12 @@ type NodeServiceClient interface {
 	// Errors:
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+	//     delivered. Metadata: `oldestOffset`.
 	//     A network server also returns this error, without metadata, for a resume token from a different network.
 	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
 	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
 	// Adds a configured peer to the node.
@@ -836,8 +842,9 @@ type NodeServiceServer interface {
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
 	//     `newest_first` are set.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-	//     a different log. Metadata: `oldestOffset`.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+	//     token belongs to a different log. Metadata: `oldestOffset`.
+	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
 	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
 	// Streams messages as the node accepts them, including simple and private messages.
@@ -852,9 +859,12 @@ type NodeServiceServer interface {
 	// Errors:
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+	//     delivered. Metadata: `oldestOffset`.
 	//     A network server also returns this error, without metadata, for a resume token from a different network.
 	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
 	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
 	// Adds a configured peer to the node.

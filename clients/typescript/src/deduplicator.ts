@@ -5,11 +5,24 @@
 // recorded, and a rumor in a later log is dropped only if a range contains its ID. The highest ID alone would not be
 // enough, because a later log can have rumors that an earlier log had skipped or evicted.
 
-import { type Gap, MessageKind, NodeMessage, type VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
+import {
+  type Gap,
+  MessageKind,
+  NodeMessage,
+  type Subscribed,
+  type VersionVectorEntry,
+} from '../../../src/gen/peerster/v1/node.js';
 
-/** Returns the entry that reports a log reset. `resumeToken` is the position at the beginning of the new log. */
-export function createResetEntry(resumeToken: string): NodeMessage {
-  return NodeMessage.fromPartial({ kind: MessageKind.MESSAGE_KIND_RESET, resumeToken });
+/** Returns the entries that report a reset and a truncation, if any. `resumeToken` marks the beginning of the log. */
+export function createNotices(
+  { logReset, truncated }: Partial<Pick<Subscribed, 'logReset' | 'truncated'>>,
+  resumeToken = '',
+): NodeMessage[] {
+  const kinds = [
+    ...(logReset ? [MessageKind.MESSAGE_KIND_RESET] : []),
+    ...(truncated ? [MessageKind.MESSAGE_KIND_TRUNCATED] : []),
+  ];
+  return kinds.map((kind) => NodeMessage.fromPartial({ kind, resumeToken }));
 }
 
 /** An inclusive range of rumor IDs. */

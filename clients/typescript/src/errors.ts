@@ -12,6 +12,7 @@ export type ErrorReason =
   | 'CLOSED'
   | 'CORRUPT_FILE'
   | 'DISK_FAILED'
+  | 'DISK_FULL'
   | 'DOWNLOAD_CANCELED'
   | 'FILE_CHANGED'
   | 'HANDOVER_FAILED'

@@ -17,6 +17,7 @@ import type {
   TraceEvent,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection, ConnectOptions, NodeTarget, ServerConnection } from './connect.js';
+import { createNotices } from './deduplicator.js';
 import { toDuration } from './durations.js';
 import { invalidRequestError, invalidStateError } from './errors.js';
 import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
@@ -244,19 +245,21 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Yields the messages in the node's log, oldest first, fetching pages as needed.
+   * Yields the messages in the node's log, oldest first, fetching pages as needed. If retention has deleted older
+   * messages, the first entry has the kind `MESSAGE_KIND_TRUNCATED`.
    *
    * @param filter - Restricts the messages by origin, kind, conversation or topic. Default: all messages.
    */
   async *messages(filter?: Partial<MessageFilter>, options: CallOptions = {}): AsyncGenerator<NodeMessage, void> {
     const pages = pagesOf((page) => this.rpc.listMessages({ pageSize: MAX_PAGE_SIZE, ...page, filter }, options));
-    for await (const { messages } of pages) for (const message of messages) yield withMessageInspect(message);
+    for await (const page of pages) yield* [...createNotices(page), ...page.messages].map(withMessageInspect);
   }
 
   /**
    * Yields the node's messages in log order, each exactly once. The watch resumes automatically after a lost
    * connection or a restart of the node. If it continues in a different log, it first yields an entry of kind
-   * `MESSAGE_KIND_RESET`, after which messages may be repeated or missing.
+   * `MESSAGE_KIND_RESET`, after which messages may be repeated or missing. If it starts at the beginning and retention
+   * has deleted older messages, it yields an entry of kind `MESSAGE_KIND_TRUNCATED`.
    *
    * Await the result to be sure that the watch is subscribed, so that it receives every later message. `next()` is a
    * foreground wait, which runs an emulated network until a message arrives. A `for await` loop is a background

@@ -16,7 +16,7 @@ import type {
   WatchRumorsResponse,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
-import { createResetEntry, Deduplicator } from './deduplicator.js';
+import { createNotices, Deduplicator } from './deduplicator.js';
 import { fromDuration, toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
@@ -196,14 +196,14 @@ class WatchState implements StreamState {
     this.deduplicator = new Deduplicator(this.start.fromBeginning);
   }
 
-  /** Records the response's resume token and returns its new messages, or a reset entry. */
+  /** Records the response's resume token and returns its new messages, or its notices. */
   read(response: WatchRumorsResponse): readonly NodeMessage[] {
     const { event } = response;
     let messages = event?.$case === 'batch' ? event.value.messages : [];
     if (event?.$case === 'subscribed') {
       // The rumors that precede the watch would otherwise look new in a later log.
       this.deduplicator.markSeen(event.value.versionVector);
-      if (event.value.logReset) messages = [createResetEntry(response.resumeToken)];
+      messages = createNotices(event.value, response.resumeToken);
     }
     const newMessages = messages.filter((message) => this.deduplicator.add(message));
     this.start = { resumeToken: response.resumeToken, fromBeginning: false };

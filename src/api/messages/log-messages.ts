@@ -82,7 +82,7 @@ export function toEntryFilter(filter: MessageFilter | undefined, isInCluster: bo
 
 function toKind(requested: MessageKind): LogEntryKind | undefined {
   const kind = enumToString(MessageKind, requested);
-  if (kind === '' || requested === MessageKind.MESSAGE_KIND_RESET)
+  if (kind === '' || kind === 'reset' || kind === 'truncated')
     throw invalidRequest(
       `invalid filter.kind value ${requested}: must be 1 (rumor), 2 (simple), 3 (private) or 4 (gap)`,
     );

@@ -5,19 +5,20 @@
 // asked for.
 
 import type { CallContext } from 'nice-grpc-common';
-import { invalidRequest } from '../../core/protocol/errors.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
   ListMessagesResponse,
+  Subscribed,
   VersionVectorEntry,
   WatchRumorsRequest,
 } from '../../gen/peerster/v1/node.js';
 import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
 import { awaitChange, awaitVersionVector, type WaitOptions } from '../../node/control/change-notifier.js';
 import { findFirstUnsavedIds, resolveOrigin } from '../../node/control/version-vector.js';
-import { type EntryFilter, LogReader, readPage } from '../../node/log-reader.js';
+import { type EntryFilter, isTruncated, LogReader, readPage } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
@@ -42,7 +43,7 @@ const MAX_WRITE_WAIT_MS = 250;
 
 /**
  * Returns a page of the log. If the page would be empty and `wait_timeout` is set, waits for a matching message (long
- * polling). Throws INVALID_REQUEST, RESUME_TOKEN_EXPIRED or CLOSED.
+ * polling). Throws INVALID_REQUEST, RESUME_TOKEN_EXPIRED, DISK_FULL or CLOSED.
  */
 export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
@@ -50,14 +51,27 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
   let page = await listPage(context, request, call);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
+  const { truncated } = page;
+  const timeout = toMilliseconds(request.waitTimeout, 'wait_timeout');
+  const isEmpty = (): boolean => page.messages.length === 0 && page.nextPageToken === '';
   const hasMore = async (): Promise<boolean> => {
     page = await listPage(context, { ...request, pageToken: page.resumeToken }, call);
-    return page.messages.length > 0 || page.nextPageToken !== '';
+    // In virtual time, this call may be the only one that lets time advance until the disk recovers.
+    if (isEmpty() && timeout > 0 && !control.clock.isVirtual) checkCanDeliver(context);
+    return !isEmpty();
   };
-  const wait = { ...toWaitOptions({}, call), timeout: toMilliseconds(request.waitTimeout, 'wait_timeout') };
-  if (page.messages.length === 0 && page.nextPageToken === '') await awaitChange(control, notifier, hasMore, wait);
-  return page;
+  if (isEmpty()) await awaitChange(control, notifier, hasMore, { ...toWaitOptions({}, call), timeout });
+  return { ...page, truncated };
 };
+
+/** Throws DISK_FULL if the node cannot save new messages, so that a caller that would wait for them moves on. */
+function checkCanDeliver({ log }: ReadonlyServiceContext): void {
+  if (log.durable?.full === undefined) return;
+  throw new PeersterError(
+    'DISK_FULL',
+    'the node delivers no new messages because it cannot write to its disk; resume later or at another member',
+  );
+}
 
 /**
  * Waits briefly for a healthy disk, because a client that was just notified of a message expects to find it in the list.
@@ -88,7 +102,9 @@ async function listPage(
     : encodeResumeTokenAfterPage(log, incarnation, page);
   const nextToken = (): string =>
     isBackward ? (messages.at(-1)?.resumeToken ?? resumeTokenAt(page.position + 2)) : resumeToken;
-  return { messages, nextPageToken: page.hasMore ? nextToken() : '', resumeToken, explanation: '' };
+  const isAtBeginning = isBackward ? !page.hasMore : pageToken === '';
+  const truncated = (isAtBeginning && isTruncated(log, filter)) || undefined;
+  return { messages, truncated, nextPageToken: page.hasMore ? nextToken() : '', resumeToken, explanation: '' };
 }
 
 /**
@@ -112,7 +128,7 @@ async function startAfter(
 
 const PROGRESS_INTERVAL_MS = { default: 10_000, min: 100 };
 
-/** Streams messages until the client ends the call. Throws CLOSED when the node closes. */
+/** Streams messages until the client ends the call. Throws RESUME_TOKEN_EXPIRED, DISK_FULL or CLOSED. */
 export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = async function* (
   context,
   request,
@@ -137,14 +153,10 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     isProgressDue = true;
     waiter.wake();
   }, interval);
-  const { clock } = context.control;
   const marker = request.reportCaughtUp ? new CaughtUpMarker(context.control, () => waiter.wake()) : undefined;
   try {
-    const versionVector = request.resumeToken === '' && !request.fromBeginning ? visibleVersionVector(context) : [];
-    yield {
-      event: { $case: 'subscribed', value: { logReset: start.logReset, virtualTime: clock.isVirtual, versionVector } },
-      resumeToken: currentToken(),
-    };
+    const subscribed = describeSubscription(context, request, start, filter);
+    yield { event: { $case: 'subscribed', value: subscribed }, resumeToken: currentToken() };
     while (!signal.aborted) {
       context.notifier.checkOpen();
       if (marker?.isDue(reader.position)) {
@@ -160,7 +172,10 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
         };
         isProgressDue = false;
         progressTimer.refresh();
-      } else if (!reader.canRead && !marker?.isDue(reader.position)) await waiter.wait();
+      } else if (!reader.canRead && !marker?.isDue(reader.position)) {
+        if (reader.position >= log.end && !request.ignoreFullDisk) checkCanDeliver(context);
+        await waiter.wait();
+      }
     }
   } finally {
     clearInterval(progressTimer);
@@ -169,6 +184,21 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     group.leave();
   }
 };
+
+function describeSubscription(
+  context: ReadonlyServiceContext,
+  { resumeToken, fromBeginning }: WatchRumorsRequest,
+  { logReset }: StartPosition,
+  filter: EntryFilter,
+): Subscribed {
+  const isAtBeginning = resumeToken === '' ? fromBeginning : logReset;
+  return {
+    logReset,
+    truncated: (isAtBeginning && isTruncated(context.log, filter)) || undefined,
+    virtualTime: context.control.clock.isVirtual,
+    versionVector: resumeToken === '' && !fromBeginning ? visibleVersionVector(context) : [],
+  };
+}
 
 function progressInterval(request: WatchRumorsRequest): number {
   if (request.progressInterval === undefined) return PROGRESS_INTERVAL_MS.default;

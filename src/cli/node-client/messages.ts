@@ -67,6 +67,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
     const all: NodeMessage[] = [];
     for await (const message of node.messages(filter)) {
       if (flags.json) io.out(formatMessageJson(message));
+      else if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED) io.out(formatMessage(message));
       else all.push(message);
     }
     const hasTopics = all.some(({ topic }) => topic !== '');
@@ -157,6 +158,8 @@ function formatMessage(message: NodeMessage): string {
   const where = node === '' ? '' : `${escapeName(node)}  `;
   if (message.kind === MessageKind.MESSAGE_KIND_RESET)
     return `${where}[reset: continuing in a different log; messages may be repeated or missing]\n`;
+  if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED)
+    return `${where}[truncated: retention has deleted older messages]\n`;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
   return `${escapeUnprintable(`${formatTimeOfDay(message.acceptTime)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
 }

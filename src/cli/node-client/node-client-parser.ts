@@ -65,15 +65,20 @@ export function terminalWatchOptions(
   io: Io,
 ): Pick<WatchOptions, 'signal' | 'advanceTime' | 'onSubscribed' | 'onDisconnected'> {
   let isDisconnected = false;
+  // A node with a full disk accepts each attempt and ends it at once, which is reported only the first time.
+  let isDiskFull = false;
   return {
     signal: io.stopSignal(),
     advanceTime: false, // Watching from a terminal must not advance the clock of an emulated network.
     onSubscribed: (isReconnect) => {
       isDisconnected = false;
-      io.err(`peerster ${command}: ${isReconnect ? 'reconnected' : `watching ${address}`}\n`);
+      if (!isDiskFull) io.err(`peerster ${command}: ${isReconnect ? 'reconnected' : `watching ${address}`}\n`);
     },
-    onDisconnected: () => {
-      if (!isDisconnected) io.err(`peerster ${command}: connection lost; reconnecting\n`);
+    onDisconnected: ({ reason }) => {
+      const wasDiskFull = isDiskFull;
+      isDiskFull = reason === 'DISK_FULL';
+      const cause = isDiskFull ? "the node's disk is full" : 'connection lost';
+      if (!(isDiskFull ? wasDiskFull : isDisconnected)) io.err(`peerster ${command}: ${cause}; reconnecting\n`);
       isDisconnected = true;
     },
   };

@@ -33,6 +33,7 @@ export type ErrorCode =
   | 'NO_SOURCE'
   | 'SOURCES_UNRESPONSIVE'
   | 'DISK_FAILED'
+  | 'DISK_FULL'
   | 'WRITE_FAILED'
   | 'HANDOVER_FAILED'
   | 'DOWNLOAD_CANCELED'

@@ -36,6 +36,7 @@ export abstract class NodeControlBase {
   private readonly waiters = new Map<(reason?: Error) => void, (node: Node) => boolean>();
   private readonly closeController = new AbortController();
   private lastVersion = -1;
+  private wasDiskFull = false;
   private draining: Promise<DrainReport | undefined> | undefined;
   private leaving: Promise<DrainReport | undefined> | undefined;
 
@@ -245,7 +246,9 @@ export abstract class NodeControlBase {
     const { log, vectorVersion, replicationVersion } = this.node;
     // All three counters only increase, so the sum changes whenever one of them does.
     const version = log.end + vectorVersion + replicationVersion;
-    if (version !== this.lastVersion) {
+    const isDiskFull = log.durable?.full !== undefined;
+    if (version !== this.lastVersion || isDiskFull !== this.wasDiskFull) {
+      this.wasDiskFull = isDiskFull;
       this.lastVersion = version;
       for (const listener of this.changeListeners) listener();
     }

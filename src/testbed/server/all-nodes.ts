@@ -7,7 +7,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
-import { createResetEntry, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
+import { createNotices, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
@@ -19,7 +19,7 @@ import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
-import { peekEntry } from '../../node/log-reader.js';
+import { isTruncated, peekEntry } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';
@@ -367,7 +367,7 @@ class AllNodesWatch {
     const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
-    for await (const response of client.watchRumors({ ...this.request, ...start })) {
+    for await (const response of client.watchRumors({ ...this.request, ...start, ignoreFullDisk: true })) {
       const hasJoinedLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
       // Return so that the stream is reopened.
@@ -378,12 +378,13 @@ class AllNodesWatch {
 
   /**
    * Queues a node's response for the merged stream, and resolves once the response has been consumed. For a
-   * subscription confirmation without a log reset, resolves immediately.
+   * subscription confirmation without notices, resolves immediately.
    */
   private async enqueue(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
-    if (response.event?.$case === 'subscribed' && response.event.value.logReset) {
-      // The node's token changes only with the reset entry, so that a client cannot resume past the entry unnoticed.
-      const messages = [createResetEntry(response.resumeToken)];
+    const messages =
+      response.event?.$case === 'subscribed' ? createNotices(response.event.value, response.resumeToken) : [];
+    if (messages.length > 0) {
+      // The node's token changes only with the notices, so that a client cannot resume past them unnoticed.
       this.starting.delete(node);
       return this.enqueue(node, name, { ...response, event: { $case: 'batch', value: { messages } } });
     }
@@ -452,7 +453,7 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
         token === undefined ? { position: log.oldest, logReset: false } : decodeResumeToken(token, log, incarnation);
       // The node's log was reset, so the client has something to read: messages from the previous log or a new resume
       // token.
-      if (start.logReset) return true;
+      if (start.logReset || (token === undefined && isTruncated(log, wanted))) return true;
       for (let from = Math.max(scanned.get(log) ?? start.position, log.oldest); ; ) {
         const { entry, position } = peekEntry(log, from, wanted);
         scanned.set(log, position);

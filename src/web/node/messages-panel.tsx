@@ -165,6 +165,9 @@ function MessageList({ session, conversation }: MessageListProps) {
         {conversation.hasEarlier && (
           <EarlierMessages session={session} conversation={conversation} first={conversation.messages[0]?.offset} />
         )}
+        {!conversation.hasEarlier && conversation.isTruncated && (
+          <Callout title="Older messages have been deleted.">The node's log has reached its retention limit.</Callout>
+        )}
         <Messages session={session} conversation={conversation} />
       </div>
       <Announcement newest={conversation.messages.at(-1)} />

@@ -127,10 +127,13 @@ export class Inbox {
       pageSize: INITIAL_PRIVATE_MESSAGE_COUNT,
       filter: { kind: MessageKind.PRIVATE },
     };
-    const { messages, nextPageToken } = await client.listMessages(request, { signal });
+    const { messages, nextPageToken, truncated = false } = await client.listMessages(request, { signal });
     for (const message of messages.toReversed()) this.conversationWith(this.partnerOf(message)).merge([message]);
-    for (const { partner } of this.privateConversations)
-      this.conversationWith(partner).hasEarlier = nextPageToken !== '';
+    for (const { partner } of this.privateConversations) {
+      const conversation = this.conversationWith(partner);
+      conversation.hasEarlier = nextPageToken !== '';
+      conversation.isTruncated = truncated;
+    }
   }
 
   /**
@@ -163,6 +166,8 @@ export class Conversation {
   readonly draft = signal('');
   /** Whether the node may have messages older than the first cached message. */
   hasEarlier = true;
+  /** Whether retention has deleted older messages. Meaningful only if `hasEarlier` is false. */
+  isTruncated = false;
   /** Whether the list is scrolled to the end, in which case new messages are visible as they arrive. */
   isAtEnd = true;
   /** Whether newer messages were skipped because the cache filled up while the user was reading older messages. */
@@ -241,12 +246,13 @@ export class Conversation {
     let end = '';
     do {
       const page = { newestFirst: true, pageSize: PAGE_SIZE, pageToken: this.nextPage, filter };
-      const { messages, nextPageToken, resumeToken } = await client.listMessages(page, { signal });
+      const { messages, nextPageToken, resumeToken, truncated = false } = await client.listMessages(page, { signal });
       end ||= resumeToken;
       // The cache was cleared or trimmed during the request, so this page could leave a gap.
       if (this.list !== list) return end;
       this.merge(this.partner === undefined ? messages.filter(({ kind }) => kind !== MessageKind.PRIVATE) : messages);
       this.nextPage = nextPageToken;
+      this.isTruncated = truncated;
       this.hasEarlier = nextPageToken !== '';
     } while (this.hasEarlier && list[0]?.offset === first);
     return end;

@@ -27,6 +27,22 @@ class Backoff:
         return delay
 
 
+def watch_entries(response: pb.WatchRumorsResponse) -> Iterable[pb.NodeMessage]:
+    """Yields the messages of a response, or the entries that report a reset and a truncation."""
+    if response.subscribed.log_reset:
+        yield pb.NodeMessage(kind=pb.MESSAGE_KIND_RESET, resume_token=response.resume_token)
+    if response.subscribed.truncated:
+        yield pb.NodeMessage(kind=pb.MESSAGE_KIND_TRUNCATED, resume_token=response.resume_token)
+    yield from response.batch.messages
+
+
+def page_entries(page: pb.ListMessagesResponse) -> Iterable[pb.NodeMessage]:
+    """Yields the messages of a page, after the entry that reports a truncation, if any."""
+    if page.truncated:
+        yield pb.NodeMessage(kind=pb.MESSAGE_KIND_TRUNCATED)
+    yield from page.messages
+
+
 class ResumeState:
     """The state that a watch carries from one subscription to the next."""
 
@@ -45,14 +61,11 @@ class ResumeState:
         self._seen = Deduplicator(self.request.from_beginning)
 
     def read(self, response: pb.WatchRumorsResponse) -> list[pb.NodeMessage]:
-        """Advances the resume token and returns the response's messages without duplicates, or a reset entry."""
-        messages: Iterable[pb.NodeMessage] = response.batch.messages
+        """Advances the resume token and returns the response's messages without duplicates, or its notices."""
         # The rumors that precede the watch would otherwise look new in a later log.
         self._seen.mark_seen(response.subscribed.version_vector)
-        if response.subscribed.log_reset:
-            messages = [pb.NodeMessage(kind=pb.MESSAGE_KIND_RESET, resume_token=response.resume_token)]
         self.request.resume_token = response.resume_token
-        return [message for message in messages if self._seen.add(message)]
+        return [message for message in watch_entries(response) if self._seen.add(message)]
 
 
 @dataclass

@@ -106,6 +106,8 @@ class MessageKind(_StrEnum):
 
     The entry passes every filter. It has only a ``resume_token`` and, in ``Network.watch``, a ``node``.
     """
+    TRUNCATED = "truncated"
+    """A notice to a reader of the whole log that retention has deleted older messages. It has no origin or text."""
 
 
 class GapReason(_StrEnum):

@@ -21,6 +21,7 @@ ErrorReason = Literal[
     "CLOSED",
     "CORRUPT_FILE",
     "DISK_FAILED",
+    "DISK_FULL",
     "DOWNLOAD_CANCELED",
     "FILE_CHANGED",
     "HANDOVER_FAILED",

@@ -85,7 +85,7 @@ class Message:
     def __repr__(self) -> str:
         node = f", node={self.node!r}" if self.node else ""
         destination = f", destination={self.destination!r}" if self.destination else ""
-        if self.kind is MessageKind.RESET:
+        if self.kind in (MessageKind.RESET, MessageKind.TRUNCATED):
             return f"Message(kind={self.kind!r}{node})"
         header = f"kind={self.kind!r}, origin={self.origin!r}, id={self.id}"
         if self.gap is not None:

@@ -31,6 +31,8 @@ export const protobufFileName = "peerster/v1/node.proto";
  * - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
  *   `--max-connections` flag raises the limit. Metadata: `limit`.
  * - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+ * - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
+ *   Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
  * - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
  * - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
  * - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
@@ -70,6 +72,12 @@ export enum MessageKind {
    * libraries convert to this entry.
    */
   MESSAGE_KIND_RESET = 5,
+  /**
+   * MESSAGE_KIND_TRUNCATED - Not a message, but a notice to a reader of the whole log that retention has deleted older messages. The entry is
+   * never stored in a log. In a watch, it has the same fields as a reset entry. A single node sets `truncated` in
+   * Subscribed or ListMessagesResponse instead, which the client libraries convert to this entry.
+   */
+  MESSAGE_KIND_TRUNCATED = 6,
   UNRECOGNIZED = -1,
 }
 
@@ -93,6 +101,9 @@ export function messageKindFromJSON(object: any): MessageKind {
     case 5:
     case "MESSAGE_KIND_RESET":
       return MessageKind.MESSAGE_KIND_RESET;
+    case 6:
+    case "MESSAGE_KIND_TRUNCATED":
+      return MessageKind.MESSAGE_KIND_TRUNCATED;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -114,6 +125,8 @@ export function messageKindToJSON(object: MessageKind): string {
       return "MESSAGE_KIND_GAP";
     case MessageKind.MESSAGE_KIND_RESET:
       return "MESSAGE_KIND_RESET";
+    case MessageKind.MESSAGE_KIND_TRUNCATED:
+      return "MESSAGE_KIND_TRUNCATED";
     case MessageKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -1188,6 +1201,11 @@ export interface ListMessagesResponse {
    * this field, and only if `wait_timeout` expired. See NetworkService.Explain.
    */
   explanation: string;
+  /**
+   * True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
+   * the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
+   */
+  truncated?: boolean | undefined;
 }
 
 /** Request message for NodeService.WatchRumors. */
@@ -1218,6 +1236,11 @@ export interface WatchRumorsRequest {
    * (`*`) fails with INVALID_ARGUMENT if this field is set.
    */
   reportCaughtUp: boolean;
+  /**
+   * Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
+   * field if the caller cannot move to another node.
+   */
+  ignoreFullDisk?: boolean | undefined;
 }
 
 /** Response message for NodeService.WatchRumors. */
@@ -1261,6 +1284,11 @@ export interface Subscribed {
    * starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
    */
   versionVector: VersionVectorEntry[];
+  /**
+   * True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
+   * deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
+   */
+  truncated?: boolean | undefined;
 }
 
 /**
@@ -5036,7 +5064,7 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
 };
 
 function createBaseListMessagesResponse(): ListMessagesResponse {
-  return { messages: [], nextPageToken: "", resumeToken: "", explanation: "" };
+  return { messages: [], nextPageToken: "", resumeToken: "", explanation: "", truncated: undefined };
 }
 
 export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
@@ -5052,6 +5080,9 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     }
     if (message.explanation !== "") {
       writer.uint32(34).string(message.explanation);
+    }
+    if (message.truncated !== undefined) {
+      writer.uint32(40).bool(message.truncated);
     }
     return writer;
   },
@@ -5101,6 +5132,14 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
             message.explanation = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5129,6 +5168,7 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
         ? globalThis.String(object.resume_token)
         : "",
       explanation: isSet(object.explanation) ? globalThis.String(object.explanation) : "",
+      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : undefined,
     };
   },
 
@@ -5146,6 +5186,9 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     if (message.explanation !== "") {
       obj.explanation = message.explanation;
     }
+    if (message.truncated !== undefined) {
+      obj.truncated = message.truncated;
+    }
     return obj;
   },
 
@@ -5158,6 +5201,7 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     message.nextPageToken = object.nextPageToken ?? "";
     message.resumeToken = object.resumeToken ?? "";
     message.explanation = object.explanation ?? "";
+    message.truncated = object.truncated ?? undefined;
     return message;
   },
 };
@@ -5169,6 +5213,7 @@ function createBaseWatchRumorsRequest(): WatchRumorsRequest {
     filter: undefined,
     progressInterval: undefined,
     reportCaughtUp: false,
+    ignoreFullDisk: undefined,
   };
 }
 
@@ -5188,6 +5233,9 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     }
     if (message.reportCaughtUp !== false) {
       writer.uint32(40).bool(message.reportCaughtUp);
+    }
+    if (message.ignoreFullDisk !== undefined) {
+      writer.uint32(48).bool(message.ignoreFullDisk);
     }
     return writer;
   },
@@ -5245,6 +5293,14 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
             message.reportCaughtUp = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.ignoreFullDisk = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5280,6 +5336,11 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
         : isSet(object.report_caught_up)
         ? globalThis.Boolean(object.report_caught_up)
         : false,
+      ignoreFullDisk: isSet(object.ignoreFullDisk)
+        ? globalThis.Boolean(object.ignoreFullDisk)
+        : isSet(object.ignore_full_disk)
+        ? globalThis.Boolean(object.ignore_full_disk)
+        : undefined,
     };
   },
 
@@ -5300,6 +5361,9 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.reportCaughtUp !== false) {
       obj.reportCaughtUp = message.reportCaughtUp;
     }
+    if (message.ignoreFullDisk !== undefined) {
+      obj.ignoreFullDisk = message.ignoreFullDisk;
+    }
     return obj;
   },
 
@@ -5317,6 +5381,7 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
       ? Duration.fromPartial(object.progressInterval)
       : undefined;
     message.reportCaughtUp = object.reportCaughtUp ?? false;
+    message.ignoreFullDisk = object.ignoreFullDisk ?? undefined;
     return message;
   },
 };
@@ -5487,7 +5552,7 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
 };
 
 function createBaseSubscribed(): Subscribed {
-  return { logReset: false, virtualTime: false, versionVector: [] };
+  return { logReset: false, virtualTime: false, versionVector: [], truncated: undefined };
 }
 
 export const Subscribed: MessageFns<Subscribed> = {
@@ -5500,6 +5565,9 @@ export const Subscribed: MessageFns<Subscribed> = {
     }
     for (const v of message.versionVector) {
       VersionVectorEntry.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.truncated !== undefined) {
+      writer.uint32(32).bool(message.truncated);
     }
     return writer;
   },
@@ -5541,6 +5609,14 @@ export const Subscribed: MessageFns<Subscribed> = {
             message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5570,6 +5646,7 @@ export const Subscribed: MessageFns<Subscribed> = {
         : globalThis.Array.isArray(object?.version_vector)
         ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
         : [],
+      truncated: isSet(object.truncated) ? globalThis.Boolean(object.truncated) : undefined,
     };
   },
 
@@ -5584,6 +5661,9 @@ export const Subscribed: MessageFns<Subscribed> = {
     if (message.versionVector?.length) {
       obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
+    if (message.truncated !== undefined) {
+      obj.truncated = message.truncated;
+    }
     return obj;
   },
 
@@ -5595,6 +5675,7 @@ export const Subscribed: MessageFns<Subscribed> = {
     message.logReset = object.logReset ?? false;
     message.virtualTime = object.virtualTime ?? false;
     message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
+    message.truncated = object.truncated ?? undefined;
     return message;
   },
 };
@@ -12005,8 +12086,9 @@ export const NodeServiceDefinition = {
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
      *   `newest_first` are set.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-     *   a different log. Metadata: `oldestOffset`.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+     *   token belongs to a different log. Metadata: `oldestOffset`.
+     * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
      * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
      */
     listMessages: {
@@ -12030,9 +12112,12 @@ export const NodeServiceDefinition = {
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+     *   delivered. Metadata: `oldestOffset`.
      *   A network server also returns this error, without metadata, for a resume token from a different network.
      * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+     * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+     *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
      * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
      */
     watchRumors: {
@@ -12548,8 +12633,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
    *   `newest_first` are set.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-   *   a different log. Metadata: `oldestOffset`.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+   *   token belongs to a different log. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   listMessages(
@@ -12569,9 +12655,12 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+   *   delivered. Metadata: `oldestOffset`.
    *   A network server also returns this error, without metadata, for a resume token from a different network.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   watchRumors(
@@ -12979,8 +13068,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
    *   `newest_first` are set.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-   *   a different log. Metadata: `oldestOffset`.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+   *   token belongs to a different log. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   listMessages(
@@ -13000,9 +13090,12 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+   *   delivered. Metadata: `oldestOffset`.
    *   A network server also returns this error, without metadata, for a resume token from a different network.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+   * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+   *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   watchRumors(

@@ -214,7 +214,8 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
     """An iterator over messages, returned by ``Node.watch`` and ``Network.watch``.
 
     If the watch continues in a different log, because the node has lost its data or another node answers, it yields an
-    entry of kind ``MessageKind.RESET``. Messages may be repeated or missing after that entry.
+    entry of kind ``MessageKind.RESET``. Messages may be repeated or missing after that entry. If the watch starts at
+    the beginning and retention has deleted older messages, it yields an entry of kind ``MessageKind.TRUNCATED``.
 
     If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. In a network, the
     error explains why matching private messages have not arrived. The watch remains usable and no message is lost.

@@ -27,7 +27,7 @@ from peerster._deadline import Deadline
 from peerster._program import Process, find_program, pin_node_flags
 from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
-from peerster._resume import ResumeState
+from peerster._resume import ResumeState, page_entries
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages, upload
 from peerster.sync._grpc import Channel, call_if_sync, network_stub, node_stub, open_channel, run_blocking, sleep
 from peerster.sync._start import start_program, wait_until_ready
@@ -333,6 +333,8 @@ class Node:
     ) -> list[models.Message]:
         """Returns the messages in the node's log, oldest first.
 
+        If retention has deleted older messages, the first entry has the kind ``MessageKind.TRUNCATED``.
+
         Args:
             origin: Includes only messages that this node published.
             kind: Includes only messages of this kind.
@@ -341,7 +343,7 @@ class Node:
         """
         request = pb.ListMessagesRequest(page_size=1_000, filter=to.message_filter(origin, kind, conversation, topic))
         responses = pages(self.rpc.ListMessages, request, self._metadata)
-        return [convert(models.Message, message) for page in responses for message in page.messages]
+        return [convert(models.Message, message) for page in responses for message in page_entries(page)]
 
     def watch(
         self,

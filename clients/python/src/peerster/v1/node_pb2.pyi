@@ -17,6 +17,8 @@ to many methods and are not repeated:
 - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
   `--max-connections` flag raises the limit. Metadata: `limit`.
 - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+- RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
+  Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
 - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
 - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
 - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
@@ -77,6 +79,11 @@ class _MessageKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._En
     is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
     libraries convert to this entry.
     """
+    MESSAGE_KIND_TRUNCATED: _MessageKind.ValueType  # 6
+    """Not a message, but a notice to a reader of the whole log that retention has deleted older messages. The entry is
+    never stored in a log. In a watch, it has the same fields as a reset entry. A single node sets `truncated` in
+    Subscribed or ListMessagesResponse instead, which the client libraries convert to this entry.
+    """
 
 class MessageKind(_MessageKind, metaclass=_MessageKindEnumTypeWrapper):
     """The type of a message in a node's log."""
@@ -96,6 +103,11 @@ MESSAGE_KIND_RESET: MessageKind.ValueType  # 5
 or missing. The entry has only a `resume_token` and, in a watch of all nodes, a `node`. It passes every filter and
 is never stored in a log. A stream from a single node sets `Subscribed.log_reset` instead, which the client
 libraries convert to this entry.
+"""
+MESSAGE_KIND_TRUNCATED: MessageKind.ValueType  # 6
+"""Not a message, but a notice to a reader of the whole log that retention has deleted older messages. The entry is
+never stored in a log. In a watch, it has the same fields as a reset entry. A single node sets `truncated` in
+Subscribed or ListMessagesResponse instead, which the client libraries convert to this entry.
 """
 global___MessageKind = MessageKind
 
@@ -1318,6 +1330,7 @@ class ListMessagesResponse(google.protobuf.message.Message):
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
     EXPLANATION_FIELD_NUMBER: builtins.int
+    TRUNCATED_FIELD_NUMBER: builtins.int
     next_page_token: builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
     page can be empty even though more pages follow.
@@ -1330,6 +1343,10 @@ class ListMessagesResponse(google.protobuf.message.Message):
     """A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
     this field, and only if `wait_timeout` expired. See NetworkService.Explain.
     """
+    truncated: builtins.bool
+    """True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
+    the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
+    """
     @property
     def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
         """The matching messages, oldest first unless `newest_first` was set."""
@@ -1341,8 +1358,11 @@ class ListMessagesResponse(google.protobuf.message.Message):
         next_page_token: builtins.str = ...,
         resume_token: builtins.str = ...,
         explanation: builtins.str = ...,
+        truncated: builtins.bool | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token", "truncated", b"truncated"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
 
 global___ListMessagesResponse = ListMessagesResponse
 
@@ -1357,6 +1377,7 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     FILTER_FIELD_NUMBER: builtins.int
     PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
     REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
+    IGNORE_FULL_DISK_FIELD_NUMBER: builtins.int
     resume_token: builtins.str
     """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
@@ -1368,6 +1389,10 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     report_caught_up: builtins.bool
     """Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
     (`*`) fails with INVALID_ARGUMENT if this field is set.
+    """
+    ignore_full_disk: builtins.bool
+    """Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
+    field if the caller cannot move to another node.
     """
     @property
     def filter(self) -> global___MessageFilter:
@@ -1387,9 +1412,11 @@ class WatchRumorsRequest(google.protobuf.message.Message):
         filter: global___MessageFilter | None = ...,
         progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
         report_caught_up: builtins.bool = ...,
+        ignore_full_disk: builtins.bool | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["filter", b"filter", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "from_beginning", b"from_beginning", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]) -> typing.Literal["ignore_full_disk"] | None: ...
 
 global___WatchRumorsRequest = WatchRumorsRequest
 
@@ -1448,6 +1475,7 @@ class Subscribed(google.protobuf.message.Message):
     LOG_RESET_FIELD_NUMBER: builtins.int
     VIRTUAL_TIME_FIELD_NUMBER: builtins.int
     VERSION_VECTOR_FIELD_NUMBER: builtins.int
+    TRUNCATED_FIELD_NUMBER: builtins.int
     log_reset: builtins.bool
     """True if the resume token belongs to a different log, for example because the node restarted without its data or was
     restored from a backup. In that case, the stream starts at the beginning of the current log.
@@ -1455,6 +1483,10 @@ class Subscribed(google.protobuf.message.Message):
     virtual_time: builtins.bool
     """True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
     example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
+    """
+    truncated: builtins.bool
+    """True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
+    deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
     """
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
@@ -1468,8 +1500,11 @@ class Subscribed(google.protobuf.message.Message):
         log_reset: builtins.bool = ...,
         virtual_time: builtins.bool = ...,
         version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
+        truncated: builtins.bool | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["log_reset", b"log_reset", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "log_reset", b"log_reset", "truncated", b"truncated", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
 
 global___Subscribed = Subscribed
 

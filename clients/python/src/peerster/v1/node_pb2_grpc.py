@@ -277,8 +277,9 @@ class NodeServiceServicer(object):
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
         `newest_first` are set.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-        a different log. Metadata: `oldestOffset`.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+        token belongs to a different log. Metadata: `oldestOffset`.
+        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
         - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -298,9 +299,12 @@ class NodeServiceServicer(object):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+        delivered. Metadata: `oldestOffset`.
         A network server also returns this error, without metadata, for a resume token from a different network.
         - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+        backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
         - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -17,6 +17,8 @@ to many methods and are not repeated:
 - RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
   `--max-connections` flag raises the limit. Metadata: `limit`.
 - RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+- RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The calls in progress use all the memory that the server allows them.
+  Retry later. A call whose client has stopped reading ends without the reason. Metadata: `limit`.
 - RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
 - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
 - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
@@ -158,8 +160,9 @@ class NodeServiceStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
       `newest_first` are set.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-      a different log. Metadata: `oldestOffset`.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+      token belongs to a different log. Metadata: `oldestOffset`.
+    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
@@ -179,9 +182,12 @@ class NodeServiceStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+      delivered. Metadata: `oldestOffset`.
       A network server also returns this error, without metadata, for a resume token from a different network.
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
@@ -613,8 +619,9 @@ class NodeServiceAsyncStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
       `newest_first` are set.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-      a different log. Metadata: `oldestOffset`.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+      token belongs to a different log. Metadata: `oldestOffset`.
+    - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
@@ -634,9 +641,12 @@ class NodeServiceAsyncStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+    - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+      delivered. Metadata: `oldestOffset`.
       A network server also returns this error, without metadata, for a resume token from a different network.
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+      backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
@@ -1076,8 +1086,9 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
           `newest_first` are set.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
-          a different log. Metadata: `oldestOffset`.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
+          token belongs to a different log. Metadata: `oldestOffset`.
+        - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
         - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """
 
@@ -1099,9 +1110,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message that the watch has not
+          delivered. Metadata: `oldestOffset`.
           A network server also returns this error, without metadata, for a resume token from a different network.
         - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+        - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
+          backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
         - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """
 
