@@ -60,6 +60,8 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   streamsPerConnection: 'refused a streaming call because its connection has too many (TOO_MANY_STREAMS)',
   callsPerConnection: 'a connection has too many calls in progress, so the client queues further calls',
   requestBytes: 'refused a request that is too large (RESOURCE_EXHAUSTED)',
+  callBytes:
+    'refused a call or ended a stalled call because the calls in progress use too much memory (MEMORY_BUDGET_EXCEEDED)',
   serverMemoryPercent:
     'refused a request that does not fit in the memory budget (MEMORY_BUDGET_EXCEEDED); raise the budget with NODE_OPTIONS=--max-old-space-size=SIZE',
   pendingSends: 'dropped an outgoing datagram because the network interface is not keeping up',

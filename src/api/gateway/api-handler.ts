@@ -48,7 +48,8 @@ export function createApiHandler(
   const [handleCall, handleFile] = [createCallHandler(methods), createFileHandler(methods)];
   return async (request, response) => {
     const call = new AbortController();
-    response.once('close', () => response.writableFinished || call.abort());
+    if (response.headersSent) return; // The memory budget has ended the call. It can also do so later, with status 429.
+    response.once('close', () => (response.writableFinished && response.statusCode !== 429) || call.abort());
     for (const [name, value] of NO_BUFFERING_HEADERS) response.setHeader(name, value);
     try {
       if (access !== undefined) authorize(request, response, access, call);

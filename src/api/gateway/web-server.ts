@@ -100,7 +100,7 @@ const PLAYGROUND_FILE = 'playground.html';
 
 /** Creates the top-level handler, which serves the web UI at `/`, the playground, and the API on all other paths. */
 function createWebHandler(
-  { methods, port, access: secured, limits }: ListeningServer,
+  { methods, port, access: secured, limits, memory }: ListeningServer,
   page: string,
   policy: OriginPolicy,
 ): RequestListener {
@@ -120,8 +120,9 @@ function createWebHandler(
     // Pages skip the origin check because other sites may link to them.
     const problem = hostProblem ?? (isPage ? undefined : policy.checkOrigin(request));
     if (problem !== undefined) rejectRequest(response, 403, problem);
-    else if (!isPage) handleApi(request, response);
-    else if (usesTls && !isEncrypted(request.socket)) redirectToTls(request, response);
+    else if (!isPage) {
+      if (memory.admitHttp(request, response)) handleApi(request, response);
+    } else if (usesTls && !isEncrypted(request.socket)) redirectToTls(request, response);
     else if (access === undefined || !handleTokenLogin(request, response)) handlePage(request, response);
   };
 }

@@ -14,6 +14,7 @@ import * as api from '../../gen/peerster/v1/node.js';
 import { awaitChange } from '../../node/control/change-notifier.js';
 import { requireMembership } from '../../node/control/membership.js';
 import type { NodeControl } from '../../node/control/node-control.js';
+import { findAccount } from '../call-budget.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
 import { stringToEnum } from '../messages/enums.js';
@@ -104,7 +105,9 @@ export function describeMembers(control: NodeControl, membership: Membership): a
 }
 
 /** Streams a snapshot and then the changes until the call ends. Throws CLOSED when the node closes. */
-const watchMembers: NodeHandler<'watchMembers', ReaderContext> = async function* ({ context, feed }, _, { signal }) {
+const watchMembers: NodeHandler<'watchMembers', ReaderContext> = async function* ({ context, feed }, _, call) {
+  const { signal } = call;
+  const account = findAccount(call);
   const { control, notifier } = context;
   const virtualTime = control.clock.isVirtual;
   const queue: Change[] = [];
@@ -115,6 +118,7 @@ const watchMembers: NodeHandler<'watchMembers', ReaderContext> = async function*
       missedChangeCount = queue.splice(0).length;
       control.limits?.record('queuedMemberChanges');
     }
+    account?.resize('queue', queue.length * CHANGE_BYTES);
   };
   const takeSnapshot = (): api.WatchMembersResponse => {
     const value = { members: describeMembers(control, feed.membership), missedChangeCount };
@@ -128,6 +132,7 @@ const watchMembers: NodeHandler<'watchMembers', ReaderContext> = async function*
     while (!signal.aborted) {
       // Deliver the queued changes even if the node is closing, because the last change is the node's own departure.
       const change = queue.shift();
+      account?.resize('queue', queue.length * CHANGE_BYTES);
       if (change === undefined) notifier.checkOpen();
       if (change !== undefined)
         yield { event: { $case: 'change', value: toChange(control, change) }, revision: change.revision, virtualTime };
@@ -139,6 +144,9 @@ const watchMembers: NodeHandler<'watchMembers', ReaderContext> = async function*
     notifier.unregister(waiter);
   }
 };
+
+/** Estimated memory of a queued change, in bytes. */
+const CHANGE_BYTES = 256;
 
 export function toChange(control: NodeControl, { event, at }: Pick<Change, 'event' | 'at'>): api.MemberChange {
   return {

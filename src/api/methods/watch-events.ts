@@ -5,6 +5,7 @@ import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import { messageSize } from '../../core/protocol/packet.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
+import { findAccount } from '../call-budget.js';
 import { toEventKinds, toTraceEvent } from '../messages/event-messages.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
 
@@ -23,6 +24,11 @@ export class WatchQueue {
     private readonly capacity: number = LIMITS.queuedEvents,
     private readonly byteCapacity: number = LIMITS.queuedEventBytes,
   ) {}
+
+  /** Estimated memory of the queued events, in bytes. */
+  get memoryBytes(): number {
+    return this.bytes + this.events.length * EVENT_OVERHEAD_BYTES;
+  }
 
   /** Adds an event. If the queue is full, drops the event and returns the limit that was reached. */
   push(event: NodeEvent, at: number): LimitName | undefined {
@@ -56,20 +62,25 @@ function estimateEventBytes(event: NodeEvent): number {
 
 /** Estimated size of a version vector entry, including the origin's name, in bytes. */
 const WANT_BYTES = 64;
+const EVENT_OVERHEAD_BYTES = 128;
 const CHUNK_NUMBER_BYTES = 8;
 
 /** Streams events until the call ends. Throws CLOSED when the node closes, and INVALID_REQUEST for an unknown kind. */
 export const watchEvents: NodeHandler<'watchEvents', ReadonlyServiceContext> = async function* (
   context,
   request,
-  { signal },
+  call,
 ) {
+  const { signal } = call;
+  const account = findAccount(call);
+  let drainingBytes = 0;
   const kinds = toEventKinds(request.kinds);
   const queue = new WatchQueue();
   const waiter = context.notifier.register(signal);
   const unsubscribe = context.control.onEvent(kinds, (event) => {
     const exceeded = queue.push(event, context.wallTime(context.control.clock.now()));
     if (exceeded !== undefined) context.control.limits?.record(exceeded);
+    account?.resize('queue', drainingBytes + queue.memoryBytes);
     waiter.wake();
   });
   try {
@@ -81,7 +92,10 @@ export const watchEvents: NodeHandler<'watchEvents', ReadonlyServiceContext> = a
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();
+      drainingBytes = queue.memoryBytes;
       yield* drainQueue(queue);
+      drainingBytes = 0;
+      account?.resize('queue', queue.memoryBytes);
       await waiter.wait();
     }
   } finally {

@@ -35,7 +35,7 @@ interface Usage {
 }
 
 /** Health checks are exempt from the limit, because a failed probe would cause a busy server to be restarted. */
-const HEALTH_CHECK_PATH = '/grpc.health.v1.Health/Check';
+export const HEALTH_CHECK_PATH = '/grpc.health.v1.Health/Check';
 
 /** Enforces the connection limit across all gRPC and HTTP servers that it watches. */
 export class ConnectionLimit {

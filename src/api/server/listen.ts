@@ -16,7 +16,6 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { type ErrorCode, invalidSetting } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { processMemory } from '../../node/process-memory.js';
 import { DEADLINE_METADATA_KEY } from '../call-context.js';
 import {
   type CallObserver,
@@ -29,6 +28,7 @@ import {
 import { closedError } from '../status.js';
 import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
+import { CallMemory, meterMethod } from './call-memory.js';
 import { ConnectionLimit } from './connection-limit.js';
 import { ignoreDistantDeadlines } from './grpc-streams.js';
 import type { PortAccess } from './port-access.js';
@@ -57,8 +57,7 @@ export const KEEPALIVE_INTERVAL_MS = 60_000;
 
 /**
  * Returns the per-connection limits of the gRPC server. Keepalive pings detect clients that have failed or stopped
- * reading. A connection without calls is closed after ten minutes. If unread responses exceed 64 MB or one sixteenth of
- * the available memory, further calls on the connection are refused.
+ * reading. A connection without calls is closed after ten minutes.
  */
 function connectionLimits(): ChannelOptions {
   return {
@@ -67,7 +66,6 @@ function connectionLimits(): ChannelOptions {
     'grpc.max_connection_idle_ms': 600_000,
     'grpc.max_concurrent_streams': LIMITS.callsPerConnection,
     'grpc.max_receive_message_length': LIMITS.requestBytes,
-    'grpc-node.max_session_memory': Math.ceil(Math.min(64, processMemory() / 16 / 1_000_000)),
   };
 }
 
@@ -77,6 +75,8 @@ export interface ListeningServer extends GrpcServer, BoundPort {
   readonly methods: readonly RpcMethod[];
   /** The limit on the number of open connections. */
   readonly connections: ConnectionLimit;
+  /** The memory budget of the calls in progress. */
+  readonly memory: CallMemory;
   readonly limits: LimitMonitor | undefined;
   /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
@@ -102,7 +102,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
     'grpc.enable_channelz': 0,
     ...connectionLimits(),
   });
-  const methods = handled.map((method) => instrumentMethod(method, options));
+  const methods = handled.map((method) => instrumentMethod(meterMethod(method), options));
   for (const method of methods)
     server.add({ call: toRawDefinition(method) }, {
       call: method.responseStream ? method.call : toUnaryHandler(method),
@@ -113,9 +113,11 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
     },
   );
   const connections = new ConnectionLimit({ max: maxConnections, spare: LIMITS.spareConnections, limits });
+  const memory = new CallMemory(methods, limits);
   const streamingPaths = new Set(methods.filter(({ responseStream }) => responseStream).map(({ path }) => path));
   for (const listener of bound.listeners) {
     ignoreDistantDeadlines(listener);
+    memory.watchGrpc(listener);
     connections.watchGrpc(listener, streamingPaths);
   }
   const sharedPort = access?.protect({ ...bound, connections });
@@ -126,6 +128,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
     host,
     methods,
     connections,
+    memory,
     limits,
     access,
     sharedPort,

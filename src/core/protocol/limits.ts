@@ -233,7 +233,7 @@ export const LIMITS = {
   pageBytes: 1_048_576,
   /** Maximum number of messages in one WatchRumors response. */
   batchMessages: 128,
-  /** Approximate maximum size of one WatchRumors response, in bytes. Each stream buffers about 16 responses. */
+  /** Approximate maximum size of one WatchRumors response, in bytes. A stalled stream holds one response. */
   batchBytes: 32_768,
   /**
    * Maximum number of events that are queued for a slow WatchEvents client. Further events are dropped and reported as
@@ -265,6 +265,11 @@ export const LIMITS = {
   callsPerConnection: 4_352,
   /** Maximum size of an API request message, in bytes. Files are streamed and can be larger. */
   requestBytes: 4_194_304,
+  /**
+   * Memory budget that all API calls in progress share, in bytes. It is reduced to a quarter of the heap limit or of the
+   * container's memory limit if that is less.
+   */
+  callBytes: 134_217_728,
   /** Memory budget that all networks of a network server share, as a percentage of the heap limit. */
   serverMemoryPercent: 65,
   /** Maximum number of datagrams that wait for the operating system to send them. */
