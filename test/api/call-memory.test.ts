@@ -102,3 +102,11 @@ test('HTTP calls share the budget with gRPC calls', async () => {
   expect(await post('BatchSendMessages', { texts: Array(20).fill('x'.repeat(1_000)) })).toBe(429);
   expect(await post('ListMessages', { pageSize: 1 })).toBe(200);
 });
+
+test('a client may send a megabyte without waiting for a round trip', async () => {
+  const { session, open } = await start();
+  await once(open('ListPeers').end(frame(new Uint8Array())), 'response');
+  expect(session.remoteSettings.initialWindowSize).toBeGreaterThan(1_000_000);
+  expect(session.state.remoteWindowSize).toBeGreaterThan(1_000_000);
+  expect(session.remoteSettings.maxConcurrentStreams).toBe(LIMITS.callsPerConnection);
+});

@@ -1,6 +1,12 @@
 // Intercepts and ends gRPC calls at the HTTP/2 layer, below the gRPC library.
 
-import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import {
+  constants,
+  type Http2Server,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import type { Server } from 'node:net';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
@@ -31,6 +37,16 @@ export function ignoreDistantDeadlines(server: Server): void {
     if (Number(amount) * (TIMEOUT_UNITS_MS[unit] ?? 0) > MAX_TIMER_DELAY_MS) delete headers['grpc-timeout'];
     return true;
   });
+}
+
+/** HTTP/2 receive windows, in bytes. The default of 64 KiB per round trip would throttle a distant client. */
+const WINDOW_BYTES = { stream: 1_048_576, connection: 8_388_608 };
+
+/** Raises the receive windows. A window allocates nothing, and `CallMemory` charges the data as it arrives. */
+export function raiseReceiveWindows(listener: Server): void {
+  const server = listener as Http2Server;
+  server.updateSettings({ initialWindowSize: WINDOW_BYTES.stream });
+  server.on('session', (session) => session.setLocalWindowSize(WINDOW_BYTES.connection));
 }
 
 /** Rejects a call with a gRPC trailers-only response, as the library does when a handler throws. */

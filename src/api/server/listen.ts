@@ -30,7 +30,7 @@ import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
 import { CallMemory, meterMethod } from './call-memory.js';
 import { ConnectionLimit } from './connection-limit.js';
-import { ignoreDistantDeadlines } from './grpc-streams.js';
+import { ignoreDistantDeadlines, raiseReceiveWindows } from './grpc-streams.js';
 import type { PortAccess } from './port-access.js';
 import type { SharedPort } from './shared-port.js';
 
@@ -117,6 +117,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
   const streamingPaths = new Set(methods.filter(({ responseStream }) => responseStream).map(({ path }) => path));
   for (const listener of bound.listeners) {
     ignoreDistantDeadlines(listener);
+    raiseReceiveWindows(listener);
     memory.watchGrpc(listener);
     connections.watchGrpc(listener, streamingPaths);
   }
