@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { type CallOptions, Metadata, Status } from 'nice-grpc-common';
 import { describe, expect, test } from 'vitest';
 import { fromDuration, fromTimestamp, toDuration } from '../../../clients/typescript/src/durations.js';
-import { EventLoop, Network } from '../../../clients/typescript/src/index.js';
+import { type Application, EventLoop, Network } from '../../../clients/typescript/src/index.js';
 import { type NetworkOptions, toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
@@ -111,6 +111,46 @@ describe.each(['emulated', 'local'] as const)('RunEventLoop on the %s engine', (
   });
 });
 
+describe('livelock detection', () => {
+  async function run(factory: (app: Application, network: Network) => unknown): Promise<void> {
+    await using network = await Network.create(connectInProcess(), toCreateRequest({ ...LINE, nodes: 5 }));
+    await using loop = new EventLoop(network);
+    await loop.start(() => {}, 'n2..n5');
+    await loop.start((app) => factory(app, network), 'n1');
+    await loop.runFor(1);
+  }
+
+  test('ends a livelock that grows only in every second round', async () => {
+    const split = (app: Application): void => {
+      for (let count = 0; count < 2; count++) app.callLater(0, () => app.callLater(0, () => split(app)));
+    };
+    await expect(run(split)).rejects.toThrow(/livelock.*the timer of n1/);
+  });
+
+  test('ends the livelock of a start function that restarts its node', { tags: 'slow' }, async () => {
+    await expect(run((_, network) => network.restart('n1'))).rejects.toThrow(/livelock.*start function of n1/);
+  });
+
+  test('accepts a large batch whose handlers wait without advancing the clock', { tags: 'slow' }, async () => {
+    let finished = 0;
+    await run((app, network) => {
+      for (let count = 0; count < 2_600; count++) app.callLater(0, () => network.advance(0).then(() => finished++));
+    });
+    expect(finished).toBe(2_600);
+  });
+
+  test('accepts a handler that awaits each message of a large batch', { tags: 'slow' }, async () => {
+    let sent = 0;
+    await run(async (app, network) => {
+      for (; sent < 1_200; sent++) {
+        await app.node.send('a');
+        await network.advance(0);
+      }
+    });
+    expect(sent).toBe(1_200);
+  });
+});
+
 describe('RunEventLoop in virtual time', () => {
   test('passes idle time in one round trip, and stops the clock when a message arrives', async () => {
     const { node, send, next } = await startLoop();
@@ -157,6 +197,21 @@ describe('RunEventLoop in virtual time', () => {
     const trace = await record(1_000);
     expect(trace.length).toBeGreaterThan(140);
     expect([await record(1), await record(7)]).toEqual([trace, trace]);
+  });
+
+  test('shows the clock offsets of the applications in the failure report only under skew', async () => {
+    const server = await startLoop();
+    expect((await server.networks.getFailureReport({})).text).not.toContain('clock offsets');
+    const send = openStream(server);
+    await send({ action: { $case: 'open', value: { clockSkew: toDuration(2_000) } } });
+    await send(start('n1', 'n2'));
+    const { batch } = await send(wait(0));
+    const { text } = await server.networks.getFailureReport({});
+    const shown = /application clock offsets \(\+ is ahead\): n1 ([+-]\S+) s, n2 ([+-]\S+) s/.exec(text) ?? [];
+    const offsets = batch?.events.map(({ payload }) =>
+      payload?.$case === 'started' ? expect.closeTo(Number(payload.value.clockOffsetMicros) / 1e6, 2) : undefined,
+    );
+    expect([Number(shown[1]), Number(shown[2])]).toEqual(offsets);
   });
 
   test('delivers the messages of a stdio node', async () => {

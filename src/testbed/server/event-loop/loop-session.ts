@@ -129,6 +129,11 @@ export class LoopSession {
   private async offer(): Promise<api.LoopEventBatch> {
     const { applications } = this;
     for (applications.update(); applications.isConnecting; applications.update()) await this.waiter.wait();
+    return this.createBatch();
+  }
+
+  private createBatch(): api.LoopEventBatch {
+    this.livelock?.recordBacklog(this.scheduler.countBacklog());
     return { events: this.scheduler.offer() };
   }
 
@@ -148,7 +153,6 @@ export class LoopSession {
     if (batch.events.length > 0) return { batch };
     // Real time passes while handlers run, so a steady flow of events must not extend the run.
     if (this.lastRoundAt > deadline) return end;
-    this.livelock?.endRound();
     const livelock = this.livelock?.check();
     if (livelock !== undefined) return this.reportLivelock(livelock);
     do {
@@ -157,7 +161,7 @@ export class LoopSession {
       if (batch.events.length > 0) break;
       this.lastRoundAt = roundToMicroseconds(time.now);
       scheduler.beginRound(Math.min(this.lastRoundAt, deadline));
-      batch = { events: scheduler.offer() };
+      batch = this.createBatch();
       if (batch.events.length === 0 && this.lastRoundAt >= deadline) return end;
     } while (batch.events.length === 0 && this.lastRoundAt < wakeAt && !this.isInterrupted);
     this.isInterrupted = false;
@@ -208,6 +212,7 @@ export class LoopSession {
     if (result !== undefined && task.isRunnable)
       return { outcome: { $case: 'result', value: result }, batch: isBatchStale ? await this.offer() : undefined };
     scheduler.suspend(task);
+    this.livelock?.recordWait(task.waitCount);
     void pending.then((value) => {
       scheduler.resume(task, value);
       this.waiter.wake();

@@ -27,6 +27,8 @@ export class LoopTask {
   readonly inbox: EventPayload[] = [];
   /** Whether a handler waits for the result of a call. */
   isSuspended = false;
+  /** Number of times that the current handler has been suspended. */
+  waitCount = 0;
   isPaused = false;
   isStopped = false;
   /** Cancels the call in progress. */
@@ -109,6 +111,7 @@ export class Scheduler {
 
   suspend(task: LoopTask): void {
     task.isSuspended = true;
+    task.waitCount++;
     this.endTurns(task);
   }
 
@@ -165,6 +168,13 @@ export class Scheduler {
     }
   }
 
+  /** Returns the number of events that remain in the current round, including starts and stops. */
+  countBacklog(): number {
+    let size = this.lifecycleEvents.size;
+    for (const { count } of this.turns) size += count;
+    return size;
+  }
+
   /** Returns the next events without removing them. They replace the client's batch. */
   offer(): LoopEvent[] {
     const lifecycleEvents = [...this.lifecycleEvents].filter(({ task }) => task.isStopped || !task.isPaused);
@@ -199,6 +209,7 @@ export class Scheduler {
       }
       if (--source.count === 0) this.turns.delete(source);
       const payload = source.task.inbox.shift();
+      if (payload?.$case !== 'resumed') source.task.waitCount = 0;
       if (payload?.$case === 'timerId') this.rearm(payload.value);
     }
   }
