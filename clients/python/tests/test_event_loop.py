@@ -7,6 +7,7 @@ import random
 import sqlite3
 import threading
 import time
+from _thread import interrupt_main
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -225,6 +226,16 @@ def test_a_canceled_run_can_be_continued(create_network: StartNetwork) -> None:
 
     with create_network(nodes=2) as network:
         asyncio.run(main(network.address, network.name))
+
+
+def test_a_run_can_be_continued_after_ctrl_c(create_network: StartNetwork) -> None:
+    with create_network(nodes=2) as network, EventLoop(network) as loop:
+        loop.call_later(0, threading.Timer(0.2, interrupt_main).start)
+        with pytest.raises(KeyboardInterrupt):
+            loop.run_for()
+        before = loop.time()
+        loop.run_for(1)
+        assert loop.time() - before == pytest.approx(1, abs=1e-3)
 
 
 MISTAKES: dict[str, Callable[[EventLoop, Network], object]] = {

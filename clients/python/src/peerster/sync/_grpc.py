@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, wait
 from concurrent.futures import Future as Future
-from queue import SimpleQueue
+from queue import Empty, SimpleQueue
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Protocol, TypeAlias, TypeVar
 
 import grpc
@@ -135,12 +135,13 @@ class StreamReader(Generic[Out]):
 
 
 class DuplexStream(Generic[In, Out]):
-    """A bidirectional call."""
+    """A bidirectional call. A thread receives the responses, because gRPC cannot continue a read after Ctrl+C."""
 
     def __init__(self, method: grpc.StreamStreamMultiCallable[In, Out], metadata: Any) -> None:
         self._requests: SimpleQueue[In | None] = SimpleQueue()
-        self._responses = method(iter(self._requests.get, None), metadata=metadata)
-        self._responses.add_callback(lambda: self.write(None))  # Ends gRPC's thread for the requests.
+        self._responses: SimpleQueue[Out | Exception | None] = SimpleQueue()
+        call = method(iter(self._requests.get, None), metadata=metadata)
+        threading.Thread(target=self._receive, args=(call,), daemon=True).start()
 
     def write(self, request: In | None) -> None:
         """Sends a request without blocking. None ends the requests."""
@@ -148,7 +149,25 @@ class DuplexStream(Generic[In, Out]):
 
     def read(self) -> Out | None:
         """Returns the next response, or None at the end of the call."""
-        return next(iter(self._responses), None)
+        while True:
+            try:
+                response = self._responses.get(timeout=0.1)  # On Windows, Ctrl+C does not interrupt the wait.
+            except Empty:
+                continue
+            if response is None or isinstance(response, Exception):
+                self._responses.put(response)  # Later reads end in the same way.
+            if isinstance(response, Exception):
+                raise response
+            return response
+
+    def _receive(self, call: Iterable[Out]) -> None:
+        try:
+            for response in call:
+                self._responses.put(response)
+            self._responses.put(None)
+        except Exception as error:
+            self._responses.put(error)
+        self.write(None)  # Ends gRPC's thread for the requests.
 
 
 def wait_for_any(futures: Iterable[Future[Any]], timeout: float | None) -> None:
