@@ -315,6 +315,11 @@ export class Node {
     return this.broadcast.observeCatchUp(now);
   }
 
+  /** Begins a new catch-up at the monotonic time `now`, for a node that restarts with its memory. */
+  restartCatchUp(now: number): void {
+    this.broadcast.beginCatchUp(now);
+  }
+
   /** Throws CLOSED if the node is draining. */
   checkAccepting(): void {
     if (this.isDraining) throw new PeersterError('CLOSED', 'the node is stopping and accepts no more messages');

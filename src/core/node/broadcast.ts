@@ -68,7 +68,7 @@ export class Broadcast {
       this.join = new Join(this.parts, this.history);
     // Restored messages can be part of the backlog. Queries must not start the tracking, because that changes the run.
     if (rumors.log.next > 0) this.ownBacklog ??= new Backlog(this.parts, this.progress);
-    if (this.parts.stalls !== undefined) this.catchUps = [new CatchUp(this.parts, context.now, this.node)];
+    this.beginCatchUp(context.now);
     this.antiEntropy = new AntiEntropy(this.parts, this);
     for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.count); at++)
       this.antiEntropy.sendVector(peers.at(at));
@@ -202,6 +202,11 @@ export class Broadcast {
   }
 
   // Catching up.
+
+  /** Replaces all catch-ups with the catch-up of a node that has just started. */
+  beginCatchUp(now: number): void {
+    this.catchUps = this.parts.stalls === undefined ? undefined : [new CatchUp(this.parts, now, this.node)];
+  }
 
   /** See `Node.observeCatchUp`. */
   observeCatchUp(now: number): CatchUp {

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toCreateRequest } from '../../../clients/typescript/src/network-options.js';
-import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { externalLineRequest, type NodeClient, STDIO_NODE, startTestNetwork, startTestServer } from './test-server.js';
 
 type Options = Parameters<typeof toCreateRequest>[0];
@@ -41,12 +41,12 @@ describe.each<Options>([
   { join: ['n1'] },
   { join: ['n2'], storage: true },
 ])('WatchRumors with %j', (options) => {
-  async function restartBehind(seed: number, loss: number) {
+  async function restartBehind(seed: number, loss: number, memory = NodeMemory.NODE_MEMORY_UNSPECIFIED) {
     const network = await start({ ...options, seed }, loss);
     await network.networks.crashNodes({ nodes: { names: ['n1'] } });
     await network.node('n2').batchSendMessages({ texts: HISTORY });
     await network.advance(60_000);
-    await network.networks.restartNodes({ nodes: { names: ['n1'] } });
+    await network.networks.restartNodes({ nodes: { names: ['n1'] }, memory });
     return { ...network, ...(await watch(network.node('n1'))) };
   }
 
@@ -56,6 +56,12 @@ describe.each<Options>([
       await node('n3').sendMessage({ text: 'new' });
       await advance(2_000);
     }
+    expect(await count).toBe(HISTORY.length);
+  });
+
+  test('sends the marker after the missed messages if the node restarts with its memory', async () => {
+    const { advance, count } = await restartBehind(1, 0, NodeMemory.NODE_MEMORY_KEPT);
+    await advance(30_000);
     expect(await count).toBe(HISTORY.length);
   });
 

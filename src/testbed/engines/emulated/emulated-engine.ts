@@ -174,6 +174,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     node.control = undefined;
     if (memory === 'kept') {
       node.core.cancelDrain();
+      node.core.restartCatchUp(this.now);
       this.resumeWithMemory(index, 'restarted');
     } else {
       node.reset(this.now);

@@ -191,6 +191,7 @@ class LocalInstance implements NodeInstance {
   async recover(): Promise<void> {
     const socket = reopenSocket(this.gossipAddress);
     this.crashed = new AbortController();
+    this.control.query((node) => node.restartCatchUp(this.control.clock.now()));
     this.control.attachSocket(socket);
     await this.serve();
   }
