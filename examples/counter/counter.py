@@ -8,7 +8,7 @@ class Counter:
         self.app = app
         self.counts: dict[tuple[str, str | None], int] = {}  # By origin and epoch.
         self.key = next((member.name, member.epoch) for member in app.node.members() if member.local)
-        app.on_message(self.receive)
+        app.on_message(self.receive, topic="counter")
         for _ in range(3):
             app.call_later(app.random.uniform(0, 5), self.increment)
 
@@ -21,6 +21,6 @@ class Counter:
         self.app.node.send(str(count), topic="counter")
 
     def receive(self, message: peerster.Message) -> None:
-        if message.topic == "counter":
+        if message.gap is None:
             key = (message.origin, message.epoch)
             self.counts[key] = max(self.counts.get(key, 0), int(message.text))

@@ -13,11 +13,10 @@ def test_healthy_network(peerster_network):
         loop.run_until(lambda: [counter.value for counter in counters.values()] == [9, 9, 9])
 
 
-@pytest.mark.parametrize("seed", range(1, 11))
-def test_partition(peerster_network, seed):
-    network = peerster_network(nodes=3, join="n1", seed=seed)
+def test_partition(peerster_network):
+    network = peerster_network(nodes=3, join="n1")
     network.await_converged()
-    schedule = random.Random(seed)
+    schedule = random.Random(network.seed)
     isolated, start = schedule.choice(["n1", "n2", "n3"]), schedule.uniform(0, 5)
     with peerster.EventLoop(network) as loop:
         counters = loop.start(Counter)

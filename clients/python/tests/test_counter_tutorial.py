@@ -21,11 +21,15 @@ EXAMPLE = ROOT / "examples/counter"
 PAGE = (ROOT / "docs/getting-started/test-an-application.md").read_text(encoding="utf-8")
 BUGGY, HEALTHY, PARTITION, FIXED, RESTART, MEMBERS, SERVE = re.findall(r"^```python\n(.*?)^```", PAGE, re.M | re.S)
 TESTS = "\n\n".join([HEALTHY, PARTITION, RESTART])
+SEARCH, VERIFY = map(shlex.split, re.findall(r"^\.venv/bin/pytest (.* --peerster-runs \d+)$", PAGE, re.M))
 
 
 @pytest.fixture
-def project(pytester: pytest.Pytester) -> pytest.Pytester:
-    """The reader's directory."""
+def project(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> pytest.Pytester:
+    """The reader's directory. Every search tries the same seeds, but no test depends on which of them fail."""
+    monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "1")
+    for name in "PEERSTER_TEST_SEED", "PEERSTER_TEST_RUNS", "PEERSTER_TEST_ENGINE":
+        monkeypatch.delenv(name, raising=False)
     pytester.makepyfile(test_counter=TESTS)
     return pytester
 
@@ -36,33 +40,28 @@ def test_the_page_shows_the_files_of_the_example() -> None:
 
 
 def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: pytest.Pytester) -> None:
-    def trace(result: pytest.RunResult) -> list[str]:
-        return [line for line in result.outlines if re.fullmatch(r"[\d.]+ s: n\d publishes \d+", line)]
+    def timeline(result: pytest.RunResult) -> list[str]:
+        return [line for line in result.outlines if re.match(r" +[\d.]+ s  ", line)]
 
     project.makepyfile(counter=BUGGY)
-    first = project.runpytest_inprocess("-x")
-    [command] = [line for line in first.outlines if line.startswith("pytest '")]
-    assert "::test_partition[" in command  # The test of the healthy network runs first and has passed.
-    totals = [line.split()[-1] for line in trace(first)]
+    first = project.runpytest_inprocess(*SEARCH)
+    [command] = [line for line in first.outlines if line.startswith("pytest test_counter.py::test_partition ")]
+    totals = re.findall(r"n\d sends \[counter\] (\d+)", first.stdout.str())
     assert len(set(totals)) < len(totals) == 9
+    assert any("partition between" in line for line in timeline(first))
 
     replay = project.runpytest_inprocess(*shlex.split(command)[1:])
     replay.assert_outcomes(failed=1)
     replay.stdout.fnmatch_lines(["*TIMED_OUT: the condition was still false after 30 s of virtual time (seed *)"])
-    assert trace(replay) == trace(first)
+    assert timeline(replay) == timeline(first)
 
     project.makepyfile(counter=FIXED)
     project.runpytest_inprocess(*shlex.split(command)[1:], "test_counter.py::test_restart").assert_outcomes(passed=2)
 
 
-def test_the_seed_on_the_page_fails(project: pytest.Pytester) -> None:
-    [arguments] = re.findall(r"^\.venv/bin/pytest ('.*\[\d+\]')$", PAGE, re.M)
+def test_a_healthy_network_hides_the_bug(project: pytest.Pytester) -> None:
     project.makepyfile(counter=BUGGY)
-    result = project.runpytest_inprocess(*shlex.split(arguments))
-    assert "TIMED_OUT: the condition was still false" in result.stdout.str(), (
-        f"pytest {arguments} no longer shows the bug: update the seed and the output in "
-        "docs/getting-started/test-an-application.md from a run with a seed that fails"
-    )
+    project.runpytest_inprocess("-k", "healthy").assert_outcomes(passed=1)
 
 
 def test_the_member_example_detects_a_crash(project: pytest.Pytester) -> None:
@@ -71,9 +70,9 @@ def test_the_member_example_detects_a_crash(project: pytest.Pytester) -> None:
 
 
 @pytest.mark.extended
-def test_the_fixed_counter_passes_every_test(project: pytest.Pytester) -> None:
+def test_the_fixed_counter_passes_with_many_seeds(project: pytest.Pytester) -> None:
     project.makepyfile(counter=FIXED)
-    project.runpytest_inprocess().assert_outcomes(passed=12)
+    project.runpytest_inprocess(*VERIFY).assert_outcomes(passed=100, deselected=50)
 
 
 def test_the_fixed_counter_passes_on_real_sockets(project: pytest.Pytester) -> None:

@@ -1,8 +1,7 @@
 // Package counter is a replicated counter. Each node increments the counter three times, at random moments.
 //
-//	go -C examples/counter/go test          # tests Counter, which passes
-//	go -C examples/counter/go test -buggy   # tests BuggyCounter, which fails for some seeds
-//	go -C examples/counter/go test -short   # runs two seeds instead of six
+//	go -C examples/counter/go test -run Partition -count 50          # tests Counter with 50 seeds, which pass
+//	go -C examples/counter/go test -run Partition -count 50 -buggy   # tests BuggyCounter, which fails for some seeds
 package counter
 
 import (

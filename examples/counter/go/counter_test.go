@@ -25,18 +25,8 @@ func start(ctx context.Context, app *peerster.Application) (replica, error) {
 }
 
 func TestPartitionAndRestart(t *testing.T) {
-	seeds := []uint64{1, 2, 3, 4, 5, 6}
-	if testing.Short() {
-		seeds = []uint64{5, 6} // BuggyCounter fails with seed 5.
-	}
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { testSeed(t, seed) })
-	}
-}
-
-func testSeed(t *testing.T, seed uint64) {
 	ctx := context.Background()
-	network := peerstertest.StartNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithSeed(seed))
+	network := peerstertest.StartNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"))
 	check(t, network.AwaitConverged(ctx))
 	loop, err := peerster.NewEventLoop(ctx, network)
 	check(t, err)
@@ -60,7 +50,7 @@ func testSeed(t *testing.T, seed uint64) {
 	}
 
 	// The seed also determines the faults: one node is isolated for two seconds.
-	schedule := rand.New(rand.NewPCG(seed, 0))
+	schedule := rand.New(rand.NewPCG(network.Seed(), 0))
 	isolated := fmt.Sprint("n", 1+schedule.IntN(3))
 	loop.CallLater(time.Duration(schedule.Int64N(int64(5*time.Second))), func(ctx context.Context) error {
 		_, err := network.AddFaults(ctx, peerster.WithDuration(2*time.Second, peerster.Partition([]string{isolated})))

@@ -3,7 +3,6 @@
 package counter
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
@@ -17,7 +16,9 @@ var (
 )
 
 func TestBugIsFoundAndReplayed(t *testing.T) {
-	found := runFailingTests(t, "^TestPartitionAndRestart$", "-buggy", "-test.failfast", fmt.Sprint("-test.short=", testing.Short()))
+	t.Setenv("PEERSTER_DEFAULT_SEED", "1")
+	t.Setenv("PEERSTER_TEST_SEED", "")
+	found := runFailingTests(t, "^TestPartitionAndRestart$", "-buggy", "-test.failfast", "-test.count=50")
 	failure, command := failurePattern.FindString(found), commandPattern.FindStringSubmatch(found)
 	if failure == "" || command == nil {
 		t.Fatalf("the output has no lost increment or no command:\n%s", found)
@@ -35,7 +36,7 @@ func runFailingTests(t *testing.T, pattern string, flags ...string) string {
 	check(t, err)
 	output, err := exec.Command(program, append([]string{"-test.run=" + pattern}, flags...)...).CombinedOutput()
 	if err == nil {
-		t.Fatalf("%s passed with %v; add a seed that fails to counter_test.go:\n%s", pattern, flags, output)
+		t.Fatalf("%s passed with %v, want a failure:\n%s", pattern, flags, output)
 	}
 	return string(output)
 }
