@@ -6,10 +6,10 @@ import { Random } from '../../../core/protocol/random.js';
 import type { StartApplications } from '../../../gen/peerster/v1alpha/network.js';
 import type { NodeStateChange } from '../../engines/network-observer.js';
 import { isGlob, matchesGlob } from '../../scenario/node-patterns.js';
-import { type ApplicationFeed, DirectFeed, StreamFeed, statusOf } from '../application-feeds.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { estimateWatchOfAll } from '../memory-estimates.js';
 import { selectNodes } from '../select-nodes.js';
+import { type ApplicationFeed, DirectFeed, StreamFeed, statusOf } from './application-feeds.js';
 import type { Feed, LoopTask, Scheduler } from './scheduler.js';
 
 /** A node that has an application. */

@@ -12,7 +12,7 @@ import type { CallResult, LoopEvent } from '../../../gen/peerster/v1alpha/networ
 import type { Time } from '../../engines/time.js';
 import { TimeQueue } from '../../engines/time-queue.js';
 import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
-import type { ApplicationFeed, EventPayload } from '../application-feeds.js';
+import type { ApplicationFeed, EventPayload } from './application-feeds.js';
 
 /** The source of an application's messages and member changes. */
 export type Feed = Pick<ApplicationFeed, 'isReady' | 'take'>;

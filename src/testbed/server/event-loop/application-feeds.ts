@@ -5,22 +5,22 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { type CallContext, Metadata, Status } from 'nice-grpc-common';
-import { describeMembers, toChange } from '../../api/methods/members.js';
-import type { NodeRoute } from '../../api/node-route.js';
-import { createServiceClient } from '../../api/rpc-method.js';
-import { ServiceContext } from '../../api/service-context.js';
-import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
-import { PeersterError } from '../../core/protocol/errors.js';
-import { LIMITS } from '../../core/protocol/limits.js';
-import { type NodeServiceClient, NodeServiceDefinition } from '../../gen/peerster/v1/node.js';
-import type { LoopEvent } from '../../gen/peerster/v1alpha/network.js';
-import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
-import type { NodeControl, ReadonlyNodeControl } from '../../node/control/node-control.js';
-import { peekEntry, type VisibleEntry } from '../../node/log-reader.js';
-import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
-import { VERSION } from '../../version.js';
-import type { Engine } from '../engines/engine.js';
-import { createExternalNodeControl } from './external-node-service.js';
+import { describeMembers, toChange } from '../../../api/methods/members.js';
+import type { NodeRoute } from '../../../api/node-route.js';
+import { createServiceClient } from '../../../api/rpc-method.js';
+import { ServiceContext } from '../../../api/service-context.js';
+import { GRPC_STATUS_CODES } from '../../../api/status-codes.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
+import { type NodeServiceClient, NodeServiceDefinition } from '../../../gen/peerster/v1/node.js';
+import type { LoopEvent } from '../../../gen/peerster/v1alpha/network.js';
+import { CaughtUpMarker } from '../../../node/control/caught-up-marker.js';
+import type { NodeControl, ReadonlyNodeControl } from '../../../node/control/node-control.js';
+import { peekEntry, type VisibleEntry } from '../../../node/log-reader.js';
+import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
+import { VERSION } from '../../../version.js';
+import type { Engine } from '../../engines/engine.js';
+import { createExternalNodeControl } from '../external-node-service.js';
 
 export type EventPayload = NonNullable<LoopEvent['payload']>;
 
