@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -36,9 +37,10 @@ const (
 )
 
 var (
-	openLoops   sync.Map // *EventLoop to the ID of its network
-	invocations sync.Map // goroutine ID to *invocation
-	errExited   = errors.New("the handler called runtime.Goexit")
+	openLoops       sync.Map     // *EventLoop to the ID of its network
+	invocations     sync.Map     // goroutine ID to *invocation
+	invocationCount atomic.Int32 // size of invocations
+	errExited       = errors.New("the handler called runtime.Goexit")
 )
 
 // invocation is one run of a handler.
@@ -59,6 +61,9 @@ type invocationKey struct{}
 // findInvocation returns the handler that is making a call, or nil. The context alone is not enough, because handlers
 // often capture the context of their test, and their waits must not stop the other applications.
 func findInvocation(ctx context.Context) *invocation {
+	if invocationCount.Load() == 0 {
+		return nil // Avoids the stack trace that goroutineID needs.
+	}
 	own, _ := invocations.Load(goroutineID())
 	handler, _ := cmp.Or(own, ctx.Value(invocationKey{})).(*invocation)
 	if handler == nil || isDone(handler.done) {
@@ -82,6 +87,7 @@ func isDone(signal <-chan struct{}) bool {
 	}
 }
 
+// invoke runs a handler until it ends or the server suspends it.
 func (l *EventLoop) invoke(ctx context.Context, taskID uint32, description string, run func(context.Context) error) error {
 	handlerCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // A suspended handler can outlive the run.
 	h := &invocation{
@@ -90,6 +96,8 @@ func (l *EventLoop) invoke(ctx context.Context, taskID uint32, description strin
 	}
 	go func() {
 		defer close(h.done)
+		invocationCount.Add(1)
+		defer invocationCount.Add(-1)
 		id := goroutineID()
 		invocations.Store(id, h)
 		defer invocations.Delete(id)
@@ -111,7 +119,8 @@ func (l *EventLoop) serve(ctx context.Context, h *invocation) error {
 		}
 		response, err := l.exchange(ctx, &loopRequest{Action: &npb.RunEventLoopRequest_Call{Call: call}})
 		if response.GetResult() == nil {
-			if l.suspended[h.taskID] = h; err != nil {
+			l.suspended[h.taskID] = h
+			if err != nil {
 				_ = l.abort(ctx, h.taskID) // The first error is more useful.
 			}
 			return err
@@ -247,6 +256,7 @@ func (t *tunnel) SendMsg(request any) (err error) {
 	}
 	h.callMutex.Lock()
 	defer h.callMutex.Unlock()
+	// The first iteration hands the call to the loop, and the second iteration waits for the result.
 	for calls, done := h.calls, h.done; ; calls, done = nil, nil {
 		select {
 		case calls <- call:
@@ -295,6 +305,7 @@ func routeStream(ctx context.Context, description *grpc.StreamDesc, connection *
 	return reportingStream{stream}, err
 }
 
+// reportingStream passes the network state in a stream's trailer to the open loops.
 type reportingStream struct{ grpc.ClientStream }
 
 func (s reportingStream) RecvMsg(response any) (err error) {

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -71,17 +71,18 @@ func (s *networkSource) close() {
 }
 
 const (
-	maxQueuedEvents  = 16                     // limits the time for which a backlog of messages delays timers
-	nodePollInterval = 100 * time.Millisecond // maximum time between checks of the connection and of the run's condition
+	maxQueuedEvents   = 16                     // limits the time for which a backlog of messages delays timers
+	nodePollInterval  = 100 * time.Millisecond // maximum time between checks of the connection and of the run's condition
+	minConnectTimeout = 500 * time.Millisecond // time for a connection check, even if the run has less time left
 )
 
 // nodeSource combines the watches of a standalone node with timers. Each connection starts the application again.
 type nodeSource struct {
 	client    *Node
 	created   time.Time
-	timers    []*npb.LoopTimer
+	timers    []*npb.LoopTimer // DueTime is nil after a timer's last event
 	batch     []*npb.LoopEvent
-	batchTime time.Duration
+	batchTime time.Duration // time at which the batch was filled
 
 	taskID  uint32
 	info    *pb.Node
@@ -102,7 +103,7 @@ func (s *nodeSource) exchange(ctx context.Context, request *loopRequest) (respon
 	case request.GetStart() != nil && s.taskID > 0:
 		err = invalidState("%s already has an application: use another EventLoop", s.info.Name)
 	case request.GetStart() != nil:
-		err = s.connect(ctx, request.GetStart().Nodes.Names)
+		err = s.connect(ctx, request.GetStart().Nodes.Names, resubscribeTimeout)
 	case !request.GetNext().GetWait():
 		s.probe(ctx)
 	case s.batchTime > end:
@@ -120,19 +121,26 @@ func (s *nodeSource) exchange(ctx context.Context, request *loopRequest) (respon
 	return response, err
 }
 
-// probe detects a lost connection immediately. The watches report it only after their buffered messages.
+// probe detects a lost connection immediately. The watches report it only after their buffered messages. A slow
+// node keeps its application.
 func (s *nodeSource) probe(ctx context.Context) {
-	if s.events != nil {
-		if info, err := s.client.Info(ctx); ctx.Err() == nil && !proto.Equal(info.GetStartTime(), s.info.StartTime) {
-			s.cancel(cmp.Or(err, errStreamCanceled))
-		}
+	if s.events == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, minConnectTimeout)
+	defer cancel()
+	info, err := s.client.Info(ctx)
+	isInconclusive := ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded
+	if !isInconclusive && !proto.Equal(info.GetStartTime(), s.info.StartTime) {
+		s.cancel(cmp.Or(err, errStreamCanceled))
 	}
 }
 
 // fillBatch waits for the next event of the watches, and adds the timers that are due.
 func (s *nodeSource) fillBatch(ctx context.Context, end time.Duration) error {
 	if s.events == nil && s.taskID > 0 { // Attempts are cheap, because gRPC rejects them locally while it backs off.
-		if err := s.connect(ctx, nil); err == nil || unlessRetryable(err) != nil {
+		timeout := min(max(end-time.Since(s.created), minConnectTimeout), resubscribeTimeout)
+		if err := s.connect(ctx, nil, timeout); err == nil || (ctx.Err() == nil && unlessRetryable(err) != nil) {
 			return err
 		}
 	}
@@ -156,7 +164,8 @@ func (s *nodeSource) fillBatch(ctx context.Context, end time.Duration) error {
 	for _, timer := range s.timers {
 		if due, interval := timer.DueTime.AsDuration(), timer.Interval.AsDuration(); due <= min(s.batchTime, end) {
 			s.batch = append(s.batch, &npb.LoopEvent{TaskId: timer.TaskId, Payload: &npb.LoopEvent_TimerId{TimerId: timer.Id}})
-			if timer.DueTime = nil; interval > 0 {
+			timer.DueTime = nil
+			if interval > 0 {
 				timer.DueTime = durationpb.New(s.batchTime + interval - (s.batchTime-due)%interval)
 			}
 		}
@@ -165,22 +174,25 @@ func (s *nodeSource) fillBatch(ctx context.Context, end time.Duration) error {
 }
 
 // connect opens the watches and starts the application, provided that the names select the node.
-func (s *nodeSource) connect(ctx context.Context, names []string) error {
-	ctx, cancel := context.WithTimeout(ctx, resubscribeTimeout)
+func (s *nodeSource) connect(ctx context.Context, names []string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	info, err := s.client.Info(ctx)
 	if err != nil {
 		return err
-	} else if len(names) > 0 && !slices.Equal(names, []string{info.Name}) {
-		return &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: fmt.Sprintf("invalid nodes %q: the loop has only the node %s", names, info.Name)}
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return name != info.Name }); i >= 0 {
+		return &Error{Code: codes.NotFound, Reason: ReasonUnknownNode, Message: fmt.Sprintf("unknown node %s: the loop has only %s", names[i], info.Name)}
 	}
 	s.taskID, s.info, s.events = s.taskID+1, info, make(chan *npb.LoopEvent, maxQueuedEvents)
 	s.watches, s.cancel = context.WithCancelCause(context.Background())
 	started := &npb.ApplicationStarted{Node: info.Name, HasMembership: info.Membership != nil, RandomSeed: fmt.Sprint(rand.Uint64())}
 	s.batch = append([]*npb.LoopEvent{{TaskId: s.taskID, Payload: &npb.LoopEvent_Started{Started: started}}}, s.batch...)
-	go forward(*s, s.client.RPC.WatchRumors, &pb.WatchRumorsRequest{FromBeginning: true, ReportCaughtUp: true}, nodeSource.emitMessages)
+	// The goroutines get a copy of the source, so that they cannot affect a later connection.
 	if started.HasMembership {
-		go forward(*s, s.client.RPC.WatchMembers, &pb.WatchMembersRequest{}, nodeSource.emitMembers)
+		go nodeSource.watchMembers(*s)
+	} else {
+		go nodeSource.watchLog(*s)
 	}
 	return nil
 }
@@ -191,31 +203,36 @@ func (s *nodeSource) close() {
 	}
 }
 
-// forward reads a watch until it fails. It takes a copy of the source, so that it cannot affect a later connection.
-func forward[In, Out any](s nodeSource, open func(context.Context, *In, ...grpc.CallOption) (grpc.ServerStreamingClient[Out], error), request *In, emit func(nodeSource, *Out)) {
-	stream, err := open(s.watches, request)
+// watchLog queues the entries of the node's log until the watch fails.
+func (s nodeSource) watchLog() {
+	stream, err := s.client.RPC.WatchRumors(s.watches, &pb.WatchRumorsRequest{FromBeginning: true, ReportCaughtUp: true})
 	response, err := receiveFirst(stream, err)
 	for ; err == nil; response, err = stream.Recv() {
-		emit(s, response)
+		for _, message := range response.GetBatch().GetMessages() {
+			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_Message{Message: message}})
+		}
+		if marker := response.GetCaughtUp(); marker != nil {
+			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_CaughtUp{CaughtUp: marker}})
+		}
 	}
 	s.cancel(err)
 }
 
-func (s nodeSource) emitMessages(response *pb.WatchRumorsResponse) {
-	for _, message := range response.GetBatch().GetMessages() {
-		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_Message{Message: message}})
+// watchMembers queues member updates until the watch fails. It starts watchLog after the first snapshot, which must
+// precede all messages.
+func (s nodeSource) watchMembers() {
+	startLog := sync.OnceFunc(func() { go s.watchLog() })
+	stream, err := s.client.RPC.WatchMembers(s.watches, &pb.WatchMembersRequest{})
+	response, err := receiveFirst(stream, err)
+	for ; err == nil; response, err = stream.Recv() {
+		if snapshot := response.GetSnapshot(); snapshot != nil {
+			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberSnapshot{MemberSnapshot: snapshot}})
+			startLog()
+		} else {
+			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberChange{MemberChange: response.GetChange()}})
+		}
 	}
-	if marker := response.GetCaughtUp(); marker != nil {
-		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_CaughtUp{CaughtUp: marker}})
-	}
-}
-
-func (s nodeSource) emitMembers(response *pb.WatchMembersResponse) {
-	if snapshot := response.GetSnapshot(); snapshot != nil {
-		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberSnapshot{MemberSnapshot: snapshot}})
-	} else {
-		s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberChange{MemberChange: response.GetChange()}})
-	}
+	s.cancel(err)
 }
 
 func (s nodeSource) emit(event *npb.LoopEvent) {

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/peerster/peerster/clients/go"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
@@ -181,6 +183,36 @@ func TestEventLoopFollowsRestartOfStandaloneNode(t *testing.T) {
 		})
 	})
 	check(t, loop.RunUntil(ctx, 30*time.Second, func(context.Context) (bool, error) { return apps.Len() == 0, nil }))
+}
+
+// frozenClient never responds to GetNode after isFrozen is set.
+type frozenClient struct {
+	pb.NodeServiceClient
+	isFrozen bool
+}
+
+func (c *frozenClient) GetNode(ctx context.Context, request *pb.GetNodeRequest, options ...grpc.CallOption) (*pb.GetNodeResponse, error) {
+	if c.isFrozen {
+		<-ctx.Done()
+	}
+	return c.NodeServiceClient.GetNode(ctx, request, options...)
+}
+
+func TestUnresponsiveNodeDoesNotExtendRun(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	node := must(peerster.StartNode(ctx, "alice"))(t)
+	defer node.Close()
+	client := &frozenClient{NodeServiceClient: node.RPC}
+	node.RPC = client
+	loop := newLoop(t, node)
+	apps := startWith(t, loop, func(*peerster.Application) {})
+	client.isFrozen = true
+	start := time.Now()
+	check(t, loop.RunFor(ctx, 10*time.Millisecond))
+	if elapsed := time.Since(start); elapsed > 10*time.Second || apps.Len() != 1 {
+		t.Fatalf("the run took %v and left %d instances, want less than 10s and 1 instance", elapsed, apps.Len())
+	}
 }
 
 func TestOverdueTimersDoNotBlockMessages(t *testing.T) {

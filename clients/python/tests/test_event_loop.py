@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import socket
 import sqlite3
 import threading
 import time
@@ -133,6 +134,19 @@ def test_the_application_follows_a_standalone_node_through_a_restart() -> None:
                 continue
             thread.join(5)
             assert not thread.is_alive()
+
+
+def test_an_unresponsive_standalone_node_neither_extends_a_run_nor_stops_the_application(
+    alice: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent, EventLoop(alice) as loop:
+        apps = loop.start(lambda app: app)
+        with Node(f"127.0.0.1:{silent.getsockname()[1]}") as frozen:
+            monkeypatch.setattr(alice.rpc, "GetNode", frozen.rpc.GetNode)
+            start = time.monotonic()
+            loop.run_for(0.01)
+        assert time.monotonic() - start < 10
+        assert len(apps) == 1
 
 
 def test_timers_that_are_always_overdue_do_not_block_the_messages_of_a_standalone_node(alice: Node) -> None:

@@ -213,12 +213,14 @@ export class EventLoop implements AsyncDisposable {
     try {
       await this.exchange(REFRESH);
       const deadline = Number.isFinite(ms) ? toDuration(this.clock.time + ms) : undefined;
-      for (let hasEnded = false; ; hasEnded = await this.step({ deadline, hasCondition: condition !== undefined })) {
+      let hasEnded = false;
+      for (;;) {
         const isCurrent = !this.batch.isStale && this.starting.size === 0 && !isStartOrStop(this.batch.events[0]);
         this.clock.wasRead = false;
         if ((hasEnded || isCurrent) && (await condition?.())) return true;
         if (hasEnded) return false;
         signal?.throwIfAborted();
+        hasEnded = await this.step({ deadline, hasCondition: condition !== undefined });
       }
     } finally {
       signal?.removeEventListener('abort', this.wake);
@@ -241,24 +243,35 @@ export class EventLoop implements AsyncDisposable {
     return false;
   }
 
-  /** Handles the first event of the batch. The event stays in the batch until its last handler begins. */
+  /** Runs at most one handler for the batch's first event. The event is consumed when its last handler begins. */
   private async dispatch(id: number, payload: Payload): Promise<void> {
-    const [task, [role, argument]] = [this.tasks.get(id), toDelivery(payload)];
-    if (task?.remaining.length === 0)
-      task.remaining = task.subscriptions.filter((each) => each.role === role && matchesTopic(each, payload));
-    const handler = role && task?.remaining.shift()?.handler;
-    if (!handler || task?.remaining.length === 0) {
-      this.batch.events.shift();
-      this.unsent.consumedEventCount++;
+    const task = this.tasks.get(id);
+    const [role, argument] = toDelivery(payload);
+    if (task !== undefined && role !== undefined) {
+      if (task.remaining.length === 0)
+        task.remaining = task.subscriptions.filter((each) => each.role === role && matchesTopic(each, payload));
+      const handler = task.remaining.shift()?.handler;
+      if (task.remaining.length === 0) this.consume();
+      if (handler !== undefined) await this.invoke(id, describe(role, handler, task), () => handler(argument as never));
+      return;
     }
-    if (handler) return this.invoke(id, describe(role, handler, task), () => handler(argument as never));
-    if (payload.$case === 'started') return this.startTask(id, payload.value);
-    if (payload.$case === 'stopped') return this.stopTask(id);
-    if (payload.$case === 'resumed') return this.serve(id, payload.value);
-    const timer = payload.$case === 'timerId' && this.timers.get(payload.value);
-    if (!timer) return;
-    if (timer.interval === undefined) this.timers.delete(timer.id);
-    await this.invoke(id, timer.handler, timer.callback);
+    this.consume();
+    if (payload.$case === 'started') await this.startTask(id, payload.value);
+    if (payload.$case === 'stopped') this.stopTask(id);
+    if (payload.$case === 'resumed') await this.serve(id, payload.value);
+    if (payload.$case === 'timerId') await this.fireTimer(id, payload.value);
+  }
+
+  private async fireTimer(taskId: number, timerId: number): Promise<void> {
+    const timer = this.timers.get(timerId);
+    if (timer === undefined) return;
+    if (timer.interval === undefined) this.timers.delete(timerId);
+    await this.invoke(taskId, timer.handler, timer.callback);
+  }
+
+  private consume(): void {
+    this.batch.events.shift();
+    this.unsent.consumedEventCount++;
   }
 
   private startTask(id: number, { node: name, factoryId, ...started }: api.ApplicationStarted): Promise<void> {
@@ -304,20 +317,18 @@ export class EventLoop implements AsyncDisposable {
   }
 
   /** Serves the calls of a handler until the handler ends or the server suspends it. */
-  private async serve(taskId: number, firstResult: api.CallResult | undefined): Promise<void> {
+  private async serve(taskId: number, result: api.CallResult | undefined): Promise<void> {
     const invocation = this.invocations.get(taskId);
+    if (invocation === undefined) return;
+    const handler = invocation.description;
     try {
-      for (let result = firstResult; invocation !== undefined; ) {
-        const handler = invocation.description;
+      do {
         const call = await invocation.advance(result).catch((cause) => this.fail(taskId, handler, cause));
         if (!call) return void this.invocations.delete(taskId);
-        const { outcome } = await this.exchange({
-          $case: 'call',
-          value: { ...call, taskId, handler, timeout: undefined },
-        });
-        if (outcome?.$case !== 'result') return;
-        result = outcome.value;
-      }
+        const value = { ...call, taskId, handler, timeout: undefined };
+        const { outcome } = await this.exchange({ $case: 'call', value });
+        result = outcome?.$case === 'result' ? outcome.value : undefined;
+      } while (result !== undefined);
     } catch (error) {
       this.invocations.delete(taskId);
       if (this.starting.has(taskId)) this.stopTask(taskId);
@@ -335,18 +346,12 @@ export class EventLoop implements AsyncDisposable {
 
   private schedule(kind: 'delay' | 'interval', ms: number, callback: Handler, task?: Task): Timer {
     if (kind === 'interval' && ms === 0) throw invalidRequestError('invalid interval 0: must be positive');
-    const [id, dueTime] = [++this.lastTimerId, toDuration(this.now + checkDuration(kind, ms))];
+    const id = ++this.lastTimerId;
+    const dueTime = toDuration(this.now + checkDuration(kind, ms));
     const interval = kind === 'interval' ? toDuration(ms) : undefined;
-    const timer = {
-      id,
-      taskId: task?.id ?? 0,
-      dueTime,
-      interval,
-      handler: describe('timer', callback, task),
-      callback,
-    };
+    const timer = { id, taskId: task?.id ?? 0, dueTime, interval, handler: describe('timer', callback, task) };
     if (task === undefined || this.tasks.has(task.id)) {
-      this.timers.set(id, timer);
+      this.timers.set(id, { ...timer, callback });
       this.unsent.newTimers.push(timer);
       this.wake();
     }
@@ -366,9 +371,11 @@ export class EventLoop implements AsyncDisposable {
     const request = api.RunEventLoopRequest.fromPartial({ action: { $case: 'open', value } });
     const { state, outcome } = await this.source.exchange(request);
     const start = outcome?.$case === 'opened' ? outcome.value.virtualStartTime : undefined;
-    [this.networkId, this.virtualStart] = [state?.networkId, start && fromTimestamp(start)];
+    this.networkId = state?.networkId;
+    this.virtualStart = start && fromTimestamp(start);
     this.observe(state);
     stateListeners.add(new WeakRef(this.observe));
+    // Timers that were created before the clock was known count from time 0.
     for (const timer of this.unsent.newTimers) timer.dueTime = toDuration(this.now + fromDuration(timer.dueTime));
   }
 
@@ -388,7 +395,8 @@ export class EventLoop implements AsyncDisposable {
 
   private readonly observe = (state: api.NetworkState | undefined): void => {
     if (state === undefined || state.networkId !== this.networkId) return;
-    [this.clock.time, this.clock.receivedAt] = [Math.max(this.clock.time, fromDuration(state.time)), performance.now()];
+    this.clock.time = Math.max(this.clock.time, fromDuration(state.time));
+    this.clock.receivedAt = performance.now();
     this.batch.isStale ||= state.nodeChangeCount > this.batch.nodeChangeCount;
   };
 

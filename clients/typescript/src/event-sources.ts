@@ -6,12 +6,16 @@ import { Status } from 'nice-grpc-common';
 import type { WatchMembersResponse, WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
 import type * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
-import { asTransientError, CLIENT_CLOSED, invalidRequestError, invalidStateError, PeersterError } from './errors.js';
+import { asTransientError, CLIENT_CLOSED, invalidStateError, PeersterError } from './errors.js';
 import type { Node } from './node.js';
+import type { CallOptions } from './options.js';
 import { MAX_TIMER_MS } from './timeouts.js';
 
 /** For a standalone node, the maximum time between two checks of a condition, or two attempts to reconnect. */
 const CHECK_INTERVAL_MS = 100;
+/** Time that a standalone node gets to respond to a connection check, even if the run has less time left. */
+const MIN_CONNECT_TIMEOUT_MS = 500;
+const MAX_CONNECT_TIMEOUT_MS = 10_000;
 /** Number of events at which a standalone node's watches pause, so that a backlog cannot delay the timers for long. */
 const MAX_QUEUED_EVENTS = 16;
 
@@ -90,8 +94,9 @@ export class NodeSource {
   private async start({ factoryId, nodes }: api.StartApplications): Promise<void> {
     const { name } = await this.node.info();
     if (this.taskId > 0) throw invalidStateError(`${name} already has an application: use another EventLoop`);
-    if (nodes?.names.some((each) => each !== name))
-      throw invalidRequestError(`invalid nodes ${nodes.names.join(', ')}: the loop has only the node ${name}`);
+    const unknown = nodes?.names.find((each) => each !== name);
+    if (unknown !== undefined)
+      throw new PeersterError(Status.NOT_FOUND, 'UNKNOWN_NODE', `unknown node ${unknown}: the loop has only ${name}`);
     this.factoryId = factoryId;
     await this.connect();
   }
@@ -104,33 +109,48 @@ export class NodeSource {
       if (this.events.length === 0) await once(this.changes, 'ready');
       clearTimeout(timeout);
       await new Promise((resolve) => setImmediate(resolve)); // A backlog must not starve timers and sockets.
+      if (this.connection === undefined && !this.events.some(isStartOrStop)) await this.checkConnection(end - this.now);
       this.lastBatchAt = this.now;
+    } else {
+      await this.checkConnection(0); // The watches report a lost connection only after their buffered messages.
     }
-    // The watches report a lost connection only after their buffered messages, so check it at the start of a run too.
-    if (this.taskId > 0 && !(wait && this.connection)) await this.connect().catch((error) => this.disconnect(error));
     if (this.failure !== undefined) throw this.failure;
-    return { batch: { events: [...this.events.sort((a, b) => Number(isStartOrStop(b)) - Number(isStartOrStop(a)))] } };
+    this.events.sort((a, b) => Number(isStartOrStop(b)) - Number(isStartOrStop(a)));
+    return { batch: { events: [...this.events] } };
+  }
+
+  /** Stops or restarts the application if the node's process has changed. A slow node keeps its application. */
+  private async checkConnection(remainingMs: number): Promise<void> {
+    if (this.taskId === 0) return;
+    const timeout = Math.min(Math.max(Math.ceil(remainingMs), MIN_CONNECT_TIMEOUT_MS), MAX_CONNECT_TIMEOUT_MS);
+    const signal = AbortSignal.timeout(timeout);
+    await this.connect({ signal }).catch((error) => {
+      if (!signal.aborted) this.disconnect(error);
+    });
   }
 
   /** Starts the application, unless it is already connected to the node's current process. */
-  private async connect(): Promise<void> {
-    const { name: node, membership, startTime } = await this.node.info();
+  private async connect(options: CallOptions = {}): Promise<void> {
+    const { name: node, membership, startTime } = await this.node.info(options);
     if (this.failure !== undefined || this.connection?.startTime === fromTimestamp(startTime)) return;
     this.disconnect();
     this.connection = { controller: new AbortController(), startTime: fromTimestamp(startTime) };
-    const [{ rpc }, { signal }, hasMembership] = [this.node, this.connection.controller, membership !== undefined];
+    const { signal } = this.connection.controller;
+    const hasMembership = membership !== undefined;
     const value = { node, factoryId: this.factoryId, hasMembership, randomSeed: '', clockOffsetMicros: 0n };
     this.push({ $case: 'started', value }, ++this.taskId);
+    const { rpc } = this.node;
+    const readLog = () => this.read(rpc.watchRumors({ fromBeginning: true, reportCaughtUp: true }, { signal }), signal);
     // The first member snapshot precedes all messages.
-    if (hasMembership)
-      await new Promise<void>((done) => void this.read(rpc.watchMembers({}, { signal }), signal, done));
-    void this.read(rpc.watchRumors({ fromBeginning: true, reportCaughtUp: true }, { signal }), signal);
+    void (hasMembership ? this.read(rpc.watchMembers({}, { signal }), signal, readLog) : readLog());
   }
 
-  private async read(watch: Watch, signal: AbortSignal, onProgress?: () => void): Promise<void> {
+  /** Queues the events of a watch until the connection ends. */
+  private async read(watch: Watch, signal: AbortSignal, onFirstResponse?: () => unknown): Promise<void> {
     try {
       for await (const { event } of watch) {
-        onProgress?.();
+        onFirstResponse?.();
+        onFirstResponse = undefined;
         signal.throwIfAborted();
         if (event?.$case === 'snapshot') this.push({ $case: 'memberSnapshot', value: event.value });
         if (event?.$case === 'change') this.push({ $case: 'memberChange', value: event.value });
@@ -144,7 +164,6 @@ export class NodeSource {
     } catch (error) {
       if (!signal.aborted) this.disconnect(error);
     }
-    onProgress?.();
   }
 
   /** Stops the application. An error that a reconnection cannot fix also ends the run. */
@@ -176,8 +195,10 @@ export class NodeSource {
   private rearm(id: number): void {
     const timer = this.timers.get(id);
     if (timer?.interval === undefined) return this.disarm(id);
-    const [due, interval] = [fromDuration(timer.dueTime), fromDuration(timer.interval)];
-    this.arm({ ...timer, dueTime: toDuration(due + interval * Math.max(1, Math.ceil((this.now - due) / interval))) });
+    const due = fromDuration(timer.dueTime);
+    const interval = fromDuration(timer.interval);
+    const periods = Math.max(1, Math.ceil((this.now - due) / interval));
+    this.arm({ ...timer, dueTime: toDuration(due + periods * interval) });
   }
 }
 

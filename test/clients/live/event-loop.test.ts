@@ -114,6 +114,18 @@ describe('EventLoop', () => {
     await expect(new EventLoop(node).start(() => {})).rejects.toMatchObject({ isTransient: true });
   });
 
+  test('ends a run on time and keeps the application if a standalone node does not respond', async () => {
+    await using node = await startNode({ name: 'solo' });
+    await using loop = new EventLoop(node);
+    await expect(loop.start(() => {}, 'other')).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });
+    const apps = await loop.start((app) => app);
+    vi.spyOn(node, 'info').mockImplementation((options) => sleep(30_000, undefined as never, options));
+    const start = performance.now();
+    await loop.runFor(10);
+    expect(performance.now() - start).toBeLessThan(10_000);
+    expect(apps.size).toBe(1);
+  });
+
   test('delivers messages from a standalone node while a timer is always overdue', async () => {
     await using node = await startNode({ name: 'solo' });
     await using loop = new EventLoop(node);

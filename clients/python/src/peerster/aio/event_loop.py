@@ -351,7 +351,8 @@ class EventLoop:
         """Returns true as soon as the condition holds, or false after the duration."""
         if self._is_running:
             raise invalid_state("the event loop is already running: in a handler, use call_later instead of waiting")
-        self._is_running, has_ended = True, False
+        self._is_running = True
+        has_ended = False
         try:
             await self._exchange(next=pb.NextEvents())
             wait = pb.NextEvents(wait=True, has_condition=condition is not None)
@@ -383,7 +384,9 @@ class EventLoop:
 
     async def _dispatch(self, event: pb.LoopEvent) -> None:
         """Runs at most one handler. The event stays in the batch until its last handler begins."""
-        kind, task_id, app = event.WhichOneof("payload") or "", event.task_id, self._apps.get(event.task_id)
+        kind = event.WhichOneof("payload") or ""
+        task_id = event.task_id
+        app = self._apps.get(task_id)
         subscription = None
         if app is not None and kind in app._subscriptions:
             app._remaining = app._remaining or [each for each in app._subscriptions[kind] if _selects(each, event)]
@@ -455,6 +458,7 @@ class EventLoop:
             self._invocation = None
 
     async def _run_fiber(self, invocation: _Invocation, result: pb.CallResult | None) -> pb.HandlerCall | None:
+        """Returns the handler's next call, or None at its end. Raises HANDLER_FAILED if the handler fails."""
         try:
             return await invocation.fiber.run(result)
         except Exception as error:
@@ -524,6 +528,7 @@ class EventLoop:
         return response
 
     def _observe(self, state: pb.NetworkState) -> None:
+        """Updates the clock, and records whether a node has changed since the batch was created."""
         if state.network_id == self._network_id:
             self._known_time, self._known_at = max(self._known_time, state.time.ToNanoseconds()), monotonic_ns()
             self._is_batch_stale |= state.node_change_count > self._node_change_count

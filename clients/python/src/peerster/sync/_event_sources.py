@@ -3,15 +3,16 @@
 
 from __future__ import annotations
 
-import heapq
 from contextlib import suppress
 from functools import partial
 from math import inf
+from sched import scheduler
 from typing import Any
+
+import grpc
 
 from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
-from peerster._resume import Backoff
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, Stream
 from peerster.sync._grpc import DuplexStream, Future, wait_for_any
 from peerster.sync.network import Network
@@ -21,7 +22,11 @@ from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
 SECOND_NS = 1_000_000_000
-_CONDITION_INTERVAL_NS = SECOND_NS // 10
+_CHECK_INTERVAL_NS = SECOND_NS // 10
+"""For a standalone node, the maximum time between two checks of a condition, or two attempts to reconnect."""
+_MIN_CONNECT_TIMEOUT_SECONDS = 0.5
+"""Time that a standalone node gets to respond to a connection check, even if the run has less time left."""
+_MAX_CONNECT_TIMEOUT_SECONDS = 10
 _MAX_BATCH_MESSAGES = 16
 """Limits the time for which a backlog of messages delays the timers of a standalone node."""
 
@@ -61,35 +66,32 @@ class NodeSource:
         self._node = node
         self._created_at = monotonic_ns()
         self._streams: list[Stream[Any]] = []
+        self._info = pb.Node()
         self._task_id = 0
         self._batch: list[npb.LoopEvent] = []
         self._backlog: list[npb.LoopEvent] = []
-        self._timers: dict[int, npb.LoopTimer] = {}
-        self._due_times: list[tuple[int, int]] = []  # A heap of due times with timer IDs.
         self._batch_time = 0
+        self._timer_ids: set[int] = set()
+        self._scheduler = scheduler(lambda: min(self._batch_time, self._deadline))
+        self._deadline = inf
         self._interrupted: Future[None] = Future()
-        self._backoff = Backoff()
-        self._retry_time = inf
-        self._factory_id = 0
 
     def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
         response = npb.RunEventLoopResponse()
         del self._batch[: request.consumed_event_count]
         for timer in request.new_timers:
-            self._timers[timer.id] = timer
-            heapq.heappush(self._due_times, (timer.due_time.ToNanoseconds(), timer.id))
-        for timer_id in request.canceled_timer_ids:
-            self._timers.pop(timer_id, None)
+            self._arm(timer, timer.due_time.ToNanoseconds())
+        self._timer_ids.difference_update(request.canceled_timer_ids)
         if request.HasField("start"):
             self._start(request.start)
         elif request.HasField("next"):
-            end = request.next.deadline.ToNanoseconds() if request.next.HasField("deadline") else inf
+            self._deadline = request.next.deadline.ToNanoseconds() if request.next.HasField("deadline") else inf
             if not request.next.wait:
-                self._check_connection()
-            elif self._batch_time > end:
+                self._check_connection(0)  # Streams report a lost connection only after their buffered messages.
+            elif self._batch_time > self._deadline:
                 response.deadline_reached = True
             elif not self._batch:
-                self._fill_batch(end, request.next.has_condition)
+                self._fill_batch()
             response.batch.CopyFrom(npb.LoopEventBatch(events=self._batch))
         response.state.time.FromNanoseconds(self._now())
         return response
@@ -112,67 +114,78 @@ class NodeSource:
     def _start(self, start: npb.StartApplications) -> None:
         if self._task_id:
             raise invalid_state(f"{self._node.name} already has an application: use another EventLoop")
-        if start.nodes.names and start.nodes.names[:] != [(self._node.info()).name]:
-            raise ValueError(f"invalid nodes {start.nodes.names}: the loop has only the node {self._node.name}")
-        self._factory_id = start.factory_id
-        self._connect()
+        name = (self._node.info()).name
+        if unknown := [each for each in start.nodes.names if each != name]:
+            message = f"unknown node {unknown[0]}: the loop has only {name}"
+            raise PeersterError(grpc.StatusCode.NOT_FOUND, message, "UNKNOWN_NODE")
+        self._connect(CALL_TIMEOUT_SECONDS)
 
-    def _check_connection(self) -> None:
-        """Detects a lost connection immediately. The streams report it only after their buffered messages."""
-        try:
-            if self._streams and (self._node.info()).start_time != self._start_time:
-                self._disconnect(None)
-        except PeersterError as error:
-            self._disconnect(error)
+    def _arm(self, timer: npb.LoopTimer, due: int) -> None:
+        self._timer_ids.add(timer.id)
+        self._scheduler.enterabs(due, timer.id, self._fire, (timer, due))
 
-    def _fill_batch(self, end: float, has_condition: bool) -> None:
-        timer_time = self._due_times[0][0] if self._due_times else inf
-        check_time = self._now() + _CONDITION_INTERVAL_NS if has_condition else inf
-        self._receive(min(end, timer_time, check_time, self._retry_time))
+    def _fire(self, timer: npb.LoopTimer, due: int) -> None:
+        """Queues the event of a timer that has not been canceled. A periodic timer skips the calls that it has missed."""
+        if timer.id in self._timer_ids:
+            self._timer_ids.remove(timer.id)
+            self._batch.append(npb.LoopEvent(task_id=timer.task_id, timer_id=timer.id))
+            if interval := timer.interval.ToNanoseconds():
+                self._arm(timer, self._batch_time + interval - (self._batch_time - due) % interval)
+
+    def _fill_batch(self) -> None:
+        """Waits for the next response or timer. A backlog stops the reading, which applies backpressure."""
+        if not self._streams:
+            self._check_connection((self._deadline - self._now()) / SECOND_NS)
+        timer_delay = self._scheduler.run(blocking=False) or inf
+        if not self._batch and not self._backlog:
+            self._receive(min(self._deadline, self._batch_time + timer_delay, self._now() + _CHECK_INTERVAL_NS))
         self._batch += self._backlog[:_MAX_BATCH_MESSAGES]
         del self._backlog[:_MAX_BATCH_MESSAGES]
-        now = self._batch_time = self._now()
-        while self._due_times and self._due_times[0][0] <= min(now, end):
-            due, timer_id = heapq.heappop(self._due_times)
-            if (timer := self._timers.pop(timer_id, None)) is None:
-                continue
-            self._batch.append(npb.LoopEvent(task_id=timer.task_id, timer_id=timer_id))
-            if interval := timer.interval.ToNanoseconds():
-                self._timers[timer_id] = timer
-                heapq.heappush(self._due_times, (now + interval - (now - due) % interval, timer_id))
+        self._batch_time = self._now()
+        self._scheduler.run(blocking=False)
 
     def _receive(self, until: float) -> None:
-        """Reads at most one response from each stream. A backlog stops the reading, which applies backpressure."""
-        if self._backlog:
-            return
+        """Reads at most one response from each stream."""
         reads = [stream._reader.start() for stream in self._streams]
-        timeout = None if until == inf else max(0, until - self._now()) / SECOND_NS
-        wait_for_any([*reads, self._interrupted], timeout)
+        wait_for_any([*reads, self._interrupted], max(0, until - self._now()) / SECOND_NS)
         self._interrupted = Future()
         try:
             for stream, read in zip(self._streams, reads, strict=False):
                 if read.done():
                     self._accept(stream.read(Deadline(None)))
-            if self._now() >= self._retry_time:
-                self._connect()
         except (PeersterError, StopIteration) as error:
             self._disconnect(error)
 
-    def _connect(self) -> None:
+    def _check_connection(self, remaining_seconds: float) -> None:
+        """Stops or restarts the application if the node's process has changed. A slow node keeps its application."""
+        timeout = min(max(remaining_seconds, _MIN_CONNECT_TIMEOUT_SECONDS), _MAX_CONNECT_TIMEOUT_SECONDS)
+        try:
+            if self._task_id:
+                self._connect(timeout)
+        except PeersterError as error:
+            if error.code != grpc.StatusCode.DEADLINE_EXCEEDED:
+                self._disconnect(error)
+
+    def _connect(self, timeout: float) -> None:
+        """Starts the application, unless it is already connected to the node's current process."""
         node = self._node
-        info = node.info()
-        self._start_time, has_membership = info.start_time, info.membership is not None
-        request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True)
-        self._streams = [Stream.open(node.rpc.WatchRumors, request, node._metadata)]
-        if has_membership:
+        info = (node._call(node.rpc.GetNode, pb.GetNodeRequest(), timeout)).node
+        if self._streams and info.start_time == self._info.start_time:
+            return
+        self._disconnect(None)
+        self._info = info
+        self._task_id += 1
+        started = npb.ApplicationStarted(node=info.name, has_membership=info.HasField("membership"))
+        position = sum(event.stopped for event in self._batch)
+        self._batch.insert(position, npb.LoopEvent(task_id=self._task_id, started=started))
+        if started.has_membership:
             self._streams.append(Stream.open(node.rpc.WatchMembers, pb.WatchMembersRequest(), node._metadata))
-        first_responses = [stream.first() for stream in self._streams]
-        self._task_id, self._retry_time = self._task_id + 1, inf
-        self._backoff.reset()
-        started = npb.ApplicationStarted(node=node.name, factory_id=self._factory_id, has_membership=has_membership)
-        self._batch.insert(0, npb.LoopEvent(task_id=self._task_id, started=started))
-        for response in first_responses:
-            self._accept(response)
+        else:
+            self._watch_log()
+
+    def _watch_log(self) -> None:
+        request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True)
+        self._streams.append(Stream.open(self._node.rpc.WatchRumors, request, self._node._metadata))
 
     def _accept(self, response: pb.WatchRumorsResponse | pb.WatchMembersResponse) -> None:
         event = partial(npb.LoopEvent, task_id=self._task_id)
@@ -182,13 +195,16 @@ class NodeSource:
                 self._backlog.append(event(caught_up=response.caught_up))
         elif response.HasField("snapshot"):
             self._backlog.append(event(member_snapshot=response.snapshot))
+            if len(self._streams) == 1:  # The first member snapshot precedes all messages.
+                self._watch_log()
         elif response.HasField("change"):
             self._backlog.append(event(member_change=response.change))
 
     def _disconnect(self, error: Exception | None) -> None:
-        """Stops the application and schedules a reconnection. Raises errors that a reconnection cannot fix."""
-        self._batch.insert(0, npb.LoopEvent(task_id=self._task_id, stopped=True))
-        self.close()
-        self._retry_time = self._now() + self._backoff.next_delay() * SECOND_NS
-        if isinstance(error, PeersterError) and not error.is_transient and error.code.name != "DEADLINE_EXCEEDED":
+        """Stops the application. Raises errors that a reconnection cannot fix."""
+        if self._streams:
+            others = [event for event in self._batch if not event.HasField("started")]
+            self._batch = [npb.LoopEvent(task_id=self._task_id, stopped=True), *others]
+            self.close()
+        if isinstance(error, PeersterError) and not error.is_transient:
             raise error
