@@ -1,7 +1,6 @@
 import random
 
 import peerster
-import pytest
 from counter import Counter
 
 

@@ -207,6 +207,7 @@ describe('RunEventLoop in virtual time', () => {
     await send(start('n1', 'n2'));
     const { batch } = await send(wait(0));
     const { text } = await server.networks.getFailureReport({});
+    expect(text).toMatch(/application clocks at the failure: n1 9466\d+\.\d+ s, n2 9466/);
     const shown = /application clock offsets \(\+ is ahead\): n1 ([+-]\S+) s, n2 ([+-]\S+) s/.exec(text) ?? [];
     const offsets = batch?.events.map(({ payload }) =>
       payload?.$case === 'started' ? expect.closeTo(Number(payload.value.clockOffsetMicros) / 1e6, 2) : undefined,

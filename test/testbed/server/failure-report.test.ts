@@ -38,7 +38,7 @@ test('thousands of heartbeats displace neither a fault nor a rare message from t
   await networks.awaitConverged({});
   const { text } = await networks.getFailureReport({});
   expect(text).toContain('2.000 s  healed linkFailure-1: link failure on all links');
-  expect(text).toContain('n1 sends I am the\\x0aleader  (reached n2 late, by ');
+  expect(text).toContain('n1 sends I am the\\x0aleader  (reached n2 up to ');
   expect(text).toContain('n1 sends heartbeat 2499');
   const similar = [...text.matchAll(/after (\d+) similar/g)].reduce((sum, [, count]) => sum + Number(count), 0);
   expect(text).toMatch(new RegExp(`omitted: 2,?${similar - 2_000} messages`));

@@ -37,7 +37,7 @@ interface Category {
 
 /** Handles the GetFailureReport RPC. */
 export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hosted, _request, call) => {
-  const lines = [...describeConditions(hosted), ...formatTimeline(hosted)];
+  const lines = [...describeConditions(hosted), ...formatTimeline(hosted), ...describeClocks(hosted)];
   const { converged, description, deliveries } = await explain(hosted, ExplainRequest.create(), call);
   if (!converged || deliveries.length > 0) {
     const reasons = description.split('\n');
@@ -58,6 +58,12 @@ function describeConditions({ engine, faults, clockOffsets }: HostedNetwork): st
     `application clock offsets (+ is ahead): ${formatNames(offsets, MAX_CLOCK_OFFSETS)}`,
     `network time 0 is Unix time ${formatSeconds(engine.time.toWall(0))}`,
   ];
+}
+
+/** Returns the readings of skewed clocks, which the user can compare with the times in the payloads. */
+function describeClocks({ engine: { time }, clockOffsets }: HostedNetwork): string[] {
+  const clocks = Array.from(clockOffsets, ([name, ms]) => `${name} ${formatSeconds(time.toWall(time.now) + ms)}`);
+  return clocks.length === 0 ? [] : [`application clocks at the failure: ${formatNames(clocks, MAX_CLOCK_OFFSETS)}`];
 }
 
 function formatTimeline(hosted: HostedNetwork): string[] {
@@ -163,8 +169,11 @@ function describeMessage(hosted: HostedNetwork, message: SampledMessage): string
   const { missing, late, lastArrival } = findDeliveryProblems(hosted, message);
   const notes = [];
   if (omitted > 0) notes.push(`after ${omitted} similar`);
-  if (late.length > 0) notes.push(`reached ${formatNames(late, MAX_NAMES)} late, by ${formatSeconds(lastArrival)}`);
-  if (missing.length > 0) notes.push(`missing at ${formatNames(missing, MAX_NAMES)}`);
+  if (late.length > 0)
+    notes.push(`reached ${formatNames(late, MAX_NAMES)} up to ${formatSeconds(lastArrival - message.at)} later`);
+  const isInFlight = hosted.engine.time.now - message.at < LATE_MS && hosted.faults.list().length === 0;
+  const absence = isInFlight ? 'just sent, not yet at' : 'missing at';
+  if (missing.length > 0) notes.push(`${absence} ${formatNames(missing, MAX_NAMES)}`);
   const payload = text.replace(/\p{Cc}/gu, (each) => `\\x${each.charCodeAt(0).toString(16).padStart(2, '0')}`);
   return `${publisher} sends ${channel && `${channel} `}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }
@@ -211,7 +220,7 @@ function formatSubjects({ subjects, count }: Change): string {
 }
 
 function formatEnd({ at, until }: Pick<Change, 'at' | 'until'>): string {
-  return until - at < 1 ? '' : `  (last at ${formatSeconds(until)})`;
+  return until - at < 1 ? '' : `  (until ${formatSeconds(until)})`;
 }
 
 function byTime(a: Pick<Line, 'at' | 'sequence'>, b: Pick<Line, 'at' | 'sequence'>): number {
