@@ -91,7 +91,7 @@ export function solicitStatus(parts: NodeComponents, peer: Peer): void {
 /** Offers the origins that published least recently, because later epochs must wait for them (T10). */
 export function offerOldest(parts: NodeComponents, origins: readonly Origin[], peer: Peer): void {
   const timeOf = (origin: Origin): number => parts.mode.publishedAtOf?.(origin) ?? 0;
-  const oldest = origins.toSorted((a, b) => timeOf(a) - timeOf(b)).slice(0, MAX_OFFERED_ORIGINS);
+  const oldest = [...origins].sort((a, b) => timeOf(a) - timeOf(b)).slice(0, MAX_OFFERED_ORIGINS);
   for (let at = 0; at < oldest.length; at += MAX_HISTORY_RANGES)
     offerHistory(parts, oldest.slice(at, at + MAX_HISTORY_RANGES), peer);
 }

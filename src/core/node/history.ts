@@ -240,7 +240,7 @@ export class History implements Timer {
     const origin = rumors.find(name);
     context.outbox.onLimit?.('tombstones');
     if (id !== this.nextIdOf(name) || !this.isTrusted(from)) return 'expired';
-    const last = run.findLast(({ cluster }) => rumors.mayHaveForgotten(name, cluster?.publishedAt)) as Rumor;
+    const last = run.filter(({ cluster }) => rumors.mayHaveForgotten(name, cluster?.publishedAt)).at(-1) as Rumor;
     if (origin === undefined)
       this.send('query', [this.requestFor({ origin: name, wantedId: LIMITS.maxRumorId })], from);
     else this.node.skipOrigin(origin, last.id + 1, 'unavailable', from);
