@@ -107,15 +107,20 @@ fixtures share one server. The baseline is commit ${BASELINE_COMMIT}, in which e
       {
         name: 'fixtures',
         title: 'Time for 100 tests, in seconds',
-        bars: {
-          pytest: 'fixtures.python',
-          'pytest (baseline)': 'fixtures.python.baseline',
-          'go test': 'fixtures.go',
-          'go test (baseline)': 'fixtures.go.baseline',
-          Vitest: 'fixtures.typescript',
-          'Vitest (baseline)': 'fixtures.typescript.baseline',
-        },
+        bars: suiteBars('fixtures'),
       },
+    ],
+  },
+  {
+    heading: 'Applications in an event loop',
+    text: `In the first workload, five applications each publish ten messages per virtual second until their handlers have
+received 2,000 messages, which count as the events. The CPU time includes the client and the server, but not their start.
+The second workload is the partition test of [the tutorial](../getting-started/test-an-application.md), without topics
+and including the start of the test runner. It runs 50 seeds, or 10 seeds on the baseline. The baseline is commit
+${BASELINE_COMMIT}, which makes one call per event. The target for both workloads is five times the baseline's rate.`,
+    charts: [
+      { name: 'loop-events', title: 'Events per CPU second', bars: suiteBars('loop-events') },
+      { name: 'loop-seeds', title: 'Seeds per minute', bars: suiteBars('loop-seeds') },
     ],
   },
   {
@@ -135,3 +140,14 @@ fixtures share one server. The baseline is commit ${BASELINE_COMMIT}, in which e
     ],
   },
 ];
+
+function suiteBars(measurement: string): Chart['bars'] {
+  return {
+    pytest: `${measurement}.python`,
+    'pytest (baseline)': `${measurement}.python.baseline`,
+    'go test': `${measurement}.go`,
+    'go test (baseline)': `${measurement}.go.baseline`,
+    Vitest: `${measurement}.typescript`,
+    'Vitest (baseline)': `${measurement}.typescript.baseline`,
+  };
+}

@@ -84,6 +84,14 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'fixtures.typescript.ratio': { atMost: 0.25 },
   'fixtures-memory.growth': { atMost: 2 },
 
+  // The target is 5 for each ratio.
+  'loop-events.python.ratio': { atLeast: 3 },
+  'loop-events.go.ratio': { atLeast: 3 },
+  'loop-events.typescript.ratio': { atLeast: 3 },
+  'loop-seeds.python.ratio': { atLeast: 3 },
+  'loop-seeds.go.ratio': { atLeast: 3 },
+  'loop-seeds.typescript.ratio': { atLeast: 3 },
+
   'start.help.ratio': { atMost: 2.5 },
   'start.client.ratio': { atMost: 5 },
   'start.ready.ratio': { atMost: 5 },

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-/** A commit in which every test started its own server. */
+/** A commit in which every test started its own server, and the event loops made one call per event. */
 export const BASELINE_COMMIT = '975fc1fed';
 export const BASELINE_ROOT = resolve(`.cache/baseline-${BASELINE_COMMIT}`);
 

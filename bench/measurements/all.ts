@@ -2,6 +2,7 @@ import type { Measurement } from '../harness/measurement.js';
 import { batch } from './batch.js';
 import { emulated } from './emulated.js';
 import { encryption } from './encryption.js';
+import { loopEvents, loopSeeds } from './event-loop.js';
 import { failures } from './failures.js';
 import { files } from './files.js';
 import { fixtures, fixturesMemory } from './fixtures.js';
@@ -32,6 +33,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   emulated,
   fixtures,
   fixturesMemory,
+  loopEvents,
+  loopSeeds,
   links,
   page,
   pageMemory,

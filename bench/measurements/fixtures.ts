@@ -10,7 +10,7 @@ export const fixtures: Measurement = {
   name: 'fixtures',
   description: `A suite of 100 small emulated tests. The baseline is commit ${BASELINE_COMMIT}`,
   repetitions: 1,
-  jobs: suiteJobs('small'),
+  jobs: suiteJobs({ name: 'small', measure: ({ seconds }) => ({ seconds }) }),
   rows: Object.entries(LANGUAGES).flatMap(([job, language]) => [
     ratioRow(`fixtures.${job}.ratio`, `100 tests in ${language} ÷ baseline`, 'seconds', [job, `${job}-baseline`]),
     metricRow(`fixtures.${job}`, `100 tests in ${language}`, 's', [job, 'seconds']),
