@@ -5,7 +5,6 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredEntry } from '../../src/node/storage/log/records.js';
-import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
 import { handleRequests } from '../harness/handle-requests.js';
 
 const CONTENT = createContent('x'.repeat(150));
@@ -27,9 +26,8 @@ async function fill({ messages, directory }: { readonly messages: number; readon
 }
 
 function openLog(directory: string): LogStore {
-  const restorer = new LogRestorer(() => ({ host: '127.0.0.1', port: 5_000 }), { fromWall: (at) => at });
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => 7 } as const;
-  return openLogStore(openLogDirectory(directory), options, restorer);
+  return openLogStore(openLogDirectory(directory), options);
 }
 
 function message(origin: string, id: number): StoredEntry {

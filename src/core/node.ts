@@ -49,7 +49,6 @@ import {
 import { lastOf, type RumorRun } from './protocol/rumor-run.js';
 import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
-import type { PositionedMessage } from './rumors/held-messages.js';
 import type { MessageLog } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
 import type { RumorStore } from './rumors/rumor-store.js';
@@ -161,7 +160,7 @@ export class Node {
     parts.peers.onPacket(from, packet, bytes);
     broadcast.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return 'wrong-mode';
-    if (this.log.isWriteBufferFull && this.wouldAppend(packet)) {
+    if (!broadcast.hasRoomFor(isRumor(packet) ? packet.origin : undefined, from) && this.wouldAppend(packet)) {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
       return 'busy';
     }
@@ -584,8 +583,8 @@ export class Node {
     this.broadcast.onOriginRemoved(origin);
   }
 
-  /** Called after the log has evicted a message of this node. */
-  onOwnMessageEvicted(own: Origin, evicted: PositionedMessage): void {
-    this.broadcast.backlog.onEvicted(own, evicted);
+  /** Called before a log without a disk evicts a message of this node. Returns whether the message must stay. */
+  pinsOwnMessage(own: Origin, id: number): boolean {
+    return this.broadcast.backlog.pins(own, id);
   }
 }

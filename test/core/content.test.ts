@@ -110,6 +110,6 @@ describe('the topic index of the log', () => {
     const log = new MessageLog(2);
     for (const topic of ['busy', 'rare', 'busy', 'busy', 'rare']) log.append(entry(topic));
     expect(log.seek(2, { topic: 'rare' })).toBe(4);
-    expect(() => log.at(log.seek(0, { topic: 'rare' }))).toThrow('no longer in the log');
+    expect(() => log.at(log.seek(0, { topic: 'rare' }) as number)).toThrow('no longer in the log');
   });
 });

@@ -38,21 +38,21 @@ describe('Log', () => {
         kinds.forEach((isPrivate, id) => log.append(isPrivate ? privateEntry('Ann', 'x') : rumorEntry('Ann', id, 'x')));
         const found: number[] = [];
         for (
-          let at = log.seek(log.oldest, { kind: 'private' });
+          let at = log.seek(log.oldest, { kind: 'private' }) as number;
           at < log.end;
-          at = log.seek(at + 1, { kind: 'private' })
+          at = log.seek(at + 1, { kind: 'private' }) as number
         )
           found.push(at);
         expect(found).toEqual(kinds.flatMap((isPrivate, at) => (isPrivate && at >= log.oldest ? [at] : [])));
         const backward: number[] = [];
         for (
-          let at = log.seekBack(log.end - 1, { kind: 'private' });
+          let at = log.seekBack(log.end - 1, { kind: 'private' }) as number;
           at >= log.oldest;
-          at = log.seekBack(at - 1, { kind: 'private' })
+          at = log.seekBack(at - 1, { kind: 'private' }) as number
         )
           backward.push(at);
         expect(backward).toEqual(found.toReversed());
-        expect(log.seek(log.oldest, { kind: 'rumor' })).toBe(log.oldest);
+        expect(log.seek(log.oldest, {})).toBe(log.oldest);
       }),
     );
   });

@@ -17,7 +17,7 @@ import {
 import { type DurableLog, MessageLog } from '../../src/core/rumors/log.js';
 import { type LogEntry, summarize } from '../../src/core/rumors/log-entry.js';
 import { entryAt, textOf } from '../support/messages.js';
-import { FakeDurableLog, privateEntry, restoreEntries, rumorEntry } from './fake-durable-log.js';
+import { FakeDurableLog, privateEntry, rumorEntry } from './fake-durable-log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -194,23 +194,19 @@ describe('restored logs', () => {
     expect(node.takeEvents('collision')).toMatchObject([{ rumor: { id: 2, content: { payload: 'other' } } }]);
   });
 
-  test('log entries restored from disk are evicted before newer entries, in log order', () => {
-    const evicted: number[] = [];
-    const log = new MessageLog(3, 1_000, { onEvicted: (entry) => evicted.push(summarize(entry).id) });
-    log.restore(restoreEntries(10, [entry(1), privateEntry('Ann', 'to Bob'), entry(3), entry(4)]));
-    const durable = new FakeDurableLog({ start: 14 });
-    log.attach(durable);
-    expect([log.oldest, log.next, entryAt(log, 11).text, log.seek(0, { kind: 'private' })]).toEqual([
-      11,
-      14,
-      'to Bob',
-      11,
-    ]);
+  test('a log with a disk keeps entries beyond its memory limits until the storage deletes them', () => {
+    const log = new MessageLog(3, 1_000);
+    const durable = new FakeDurableLog({
+      start: 10,
+      entries: [entry(1), privateEntry('Ann', 'to Bob'), entry(3), entry(4)],
+    });
+    log.attach(durable, durable.restored.tail);
     for (let id = 5; id <= 8; id++) {
       durable.sync();
       log.append(entry(id));
     }
-    expect(evicted).toEqual([1, 0, 3, 4, 5]); // The private message has no ID.
+    expect([log.oldest, entryAt(log, 11).text, log.seek(10, { kind: 'private' })]).toEqual([10, 'to Bob', 11]);
+    durable.segments.deleteBelow(15);
     expect([log.oldest, log.next, entryAt(log, 15).id, log.bytes]).toEqual([15, 18, 6, 18]);
     expect(() => log.at(14)).toThrow('the oldest available offset is 16');
   });

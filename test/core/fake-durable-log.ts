@@ -2,11 +2,19 @@
 
 import type { PeersterError } from '../../src/core/protocol/errors.js';
 import { rumor } from '../../src/core/protocol/packet.js';
-import { type DurableLog, type OpenedLog, RestoredEntries, type RestoredState } from '../../src/core/rumors/log.js';
+import {
+  type DurableLog,
+  type OpenedLog,
+  type RestoredMessages,
+  type RestoredState,
+} from '../../src/core/rumors/log.js';
 import { type DurableEntry, type LogEntry, summarize } from '../../src/core/rumors/log-entry.js';
+import type { DurableSegments } from '../../src/core/rumors/log-segments.js';
+import { DeletedKeys } from '../../src/core/rumors/log-selection.js';
+import { MemorySegments } from '../../src/node/storage/log/memory-segments.js';
 import { textOf, unnumbered } from '../support/messages.js';
 
-interface StoredState extends Omit<RestoredState, 'entries'> {
+interface StoredState extends Omit<RestoredState, 'tail' | 'messages' | 'gaps'> {
   /** Log position of the first entry. */
   readonly start: number;
   readonly entries: readonly LogEntry[];
@@ -15,6 +23,7 @@ interface StoredState extends Omit<RestoredState, 'entries'> {
 /** A fake persistent log. Appended entries become durable when the test calls `sync`. */
 export class FakeDurableLog implements DurableLog, OpenedLog {
   readonly log = this;
+  readonly segments: FakeSegments;
   readonly restored: RestoredState;
   persistedEnd: number;
   full: PeersterError | undefined;
@@ -22,7 +31,6 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   unsavedBytes = 0;
   conflicts = 0;
   private readonly appended: DurableEntry[] = [];
-  private end: number;
   private waiting: (() => void)[] = [];
 
   constructor(private readonly state: Partial<StoredState> = {}) {
@@ -38,20 +46,24 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
     } = state;
     this.restored = {
       nextIds,
-      entries: restoreEntries(start, entries),
+      tail: entries.slice(-1),
+      messages: describeMessages(entries),
+      gaps: entries.flatMap((entry) => (entry.kind === 'gap' ? [{ origin: entry.origin, ...entry.gap }] : [])),
+      requests: { seed: 1, keys: entries.flatMap(({ requestKey }) => requestKey ?? []) },
       origins,
       peers,
       nextOwnId,
       mayHaveLostData: isDoubtful,
       losses,
     };
-    this.end = this.restored.entries.end;
-    this.persistedEnd = this.end;
+    this.segments = new FakeSegments(start);
+    for (const entry of entries) this.segments.append(entry);
+    this.persistedEnd = this.segments.end;
   }
 
   append(entry: DurableEntry): void {
     this.appended.push(entry);
-    if (entry.kind !== 'route') this.end++;
+    if (entry.kind !== 'route') this.segments.append(entry);
   }
 
   whenPersisted(act: () => void): void {
@@ -65,7 +77,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   sync(): void {
     const { waiting } = this;
     this.waiting = [];
-    this.persistedEnd = this.end;
+    this.persistedEnd = this.segments.end;
     for (const act of waiting) act();
   }
 
@@ -100,9 +112,46 @@ export function privateEntry(origin: string, text: string): LogEntry {
   return { kind: 'message', message: unnumbered('private', origin, text, 'Bob'), receivedFrom: undefined, at: 0 };
 }
 
-export function restoreEntries(start: number, entries: readonly LogEntry[]): RestoredEntries {
-  const read = (position: number) => entries[position - start] as LogEntry;
-  const restored = new RestoredEntries(start, { read, release() {} });
-  for (const entry of entries) restored.add(summarize(entry));
-  return restored;
+function describeMessages(entries: readonly LogEntry[]): Map<string, RestoredMessages> {
+  const messages = new Map<string, RestoredMessages>();
+  for (const entry of entries) {
+    const { kind, origin, id, publishedAt } = summarize(entry);
+    const { firstSender, lastId } = messages.get(origin) ?? { firstSender: entry.receivedFrom, lastId: 0 };
+    if (kind === 'rumor' && id > lastId)
+      messages.set(origin, { lastId: id, firstSender, lastSender: entry.receivedFrom, publishedAt });
+  }
+  return messages;
+}
+
+class FakeSegments extends MemorySegments implements DurableSegments {
+  end: number;
+  size = 0;
+  deleted: DeletedKeys;
+  onDeleted: DurableSegments['onDeleted'] = () => {};
+  private readonly entries = new Map<number, LogEntry>();
+
+  constructor(public start: number) {
+    super(start);
+    this.end = start;
+    this.deleted = new DeletedKeys(start);
+  }
+
+  append(entry: LogEntry): void {
+    this.entries.set(this.end++, entry);
+    this.index(summarize(entry));
+    this.size += summarize(entry).size;
+  }
+
+  /** Simulates retention. */
+  deleteBelow(position: number): void {
+    while (this.start < position) {
+      const { origin, id, size } = this.describe(this.start++);
+      this.size -= size;
+      this.onDeleted(new Map([[origin, id]]));
+    }
+  }
+
+  protected override decode(position: number): LogEntry | undefined {
+    return this.entries.get(position);
+  }
 }

@@ -172,7 +172,7 @@ test("a lost message that was recovered from a peer is not discarded when the or
   origin.onRecovered(found);
   origin.advance(next);
   store(next);
-  expect(origin.messagesFrom(1).map(textOf)).toEqual(['found', 'new']);
+  expect([2, 3].map((id) => textOf(origin.get(id) as MessageRumor))).toEqual(['found', 'new']);
 });
 
 test('a node accepts a lost message that evicts the rest of the lost range from a full log', () => {

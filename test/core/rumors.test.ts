@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, routeRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
-import { summarize } from '../../src/core/rumors/log-entry.js';
 import { ReorderBuffer } from '../../src/core/rumors/reorder-buffer.js';
 import { entryAt } from '../support/messages.js';
 import { rumorEntry } from './fake-durable-log.js';
@@ -154,7 +153,7 @@ const bundles = status([], ALL_ORIGINS, Capability.bundles);
 describe('log eviction', () => {
   test('the log evicts and reports its oldest entries when it exceeds its byte limit', () => {
     const evicted: number[] = [];
-    const log = new MessageLog(1_000, 100, { onEvicted: (entry) => evicted.push(summarize(entry).id) });
+    const log = new MessageLog(1_000, 100, { onDeleted: (_, id) => evicted.push(id) });
     for (let id = 0; id < 10; id++) log.append(rumorEntry('Ann', id, 'x'.repeat(30)));
     expect(log.oldest).toBe(7);
     expect(evicted).toEqual([0, 1, 2, 3, 4, 5, 6]);

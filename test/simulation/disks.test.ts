@@ -5,6 +5,7 @@ import { storm } from '../testbed/engines/emulated/storm.js';
 
 /** Disk faults without data corruption: power failures, sync errors and limited capacity. */
 const DISK_FAULTS = {
+  readLatency: 0,
   syncLatency: { min: 1, max: 20 },
   powerLoss: 0.5,
   bitFlips: 0,

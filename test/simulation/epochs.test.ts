@@ -8,6 +8,7 @@ import { entryAt } from '../support/messages.js';
 import { Simulator } from '../support/simulator.js';
 
 const DISKS = {
+  readLatency: 0,
   syncLatency: { min: 1, max: 1 },
   powerLoss: 0,
   bitFlips: 0,

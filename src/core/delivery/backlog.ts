@@ -4,29 +4,36 @@
 // The backlog includes the earlier epochs that the node has restored from its disk. They no longer grow, so they are
 // protected but do not make publishers wait.
 //
-// Invariant: while a neighbor that can receive the backlog is reachable, no message of the backlog leaves memory or
-// disk. If the log evicts such a message, its `Origin` holds the message until a neighbor has it.
+// Invariant: while a neighbor that can receive the backlog is reachable, retention stops at the first message of the
+// backlog. A log without a disk is then *pinned* above its limits. Publishers wait, and `blocks` bounds the growth.
 //
 // Without such a neighbor, publishing never waits and retention applies as usual. Waiting would stop a lone or
 // partitioned node for as long as it stays alone.
 
+import { nodeNameOf } from '../protocol/epoch.js';
+import { LIMITS } from '../protocol/limits.js';
 import { messageSize } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
-import type { PositionedMessage } from '../rumors/held-messages.js';
+import type { Timer } from '../protocol/timers.js';
 import { MessageIndex } from '../rumors/message-index.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
-import type { ProgressTracker } from './progress-tracker.js';
+import { POLL_INTERVAL_MS, type ProgressTracker, type ProgressWatch } from './progress-tracker.js';
 
 /** Limits and protects the messages that only this node has. Created on first use to save memory. */
-export class Backlog {
+export class Backlog implements Timer {
   /** Total size of the messages that this run has published, in bytes. */
   private publishedBytes = 0;
   /**
-   * For the last ID of each published batch that is in memory, the value of `publishedBytes` before the batch. The bytes
+   * For the last ID of each recently published batch, the value of `publishedBytes` before the batch. The bytes
    * of a batch therefore count toward the backlog until a neighbor has the whole batch.
    */
   private readonly offsets = new MessageIndex();
+  /** Polls the neighbors while the log is pinned. */
+  private watch: ProgressWatch | undefined;
+  /** The `MessageLog.usage` after the last publication, or 1 if that is more. One request can exceed the limits. */
+  private publishedUsage = 1;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -37,6 +44,7 @@ export class Backlog {
   get isFull(): boolean {
     const { own } = this;
     if (own === undefined) return false;
+    if (this.isPinned) return true;
     const { logEntries, logBytes } = this.parts.rumors.limits;
     const firstId = this.progress.replicatedEnd(own);
     const bytes = this.publishedBytes - (this.offsets.findFrom(firstId) ?? this.publishedBytes);
@@ -54,15 +62,54 @@ export class Backlog {
   }
 
   onPublished(run: RumorRun): void {
+    const { log, limits } = this.parts.rumors;
+    this.publishedUsage = Math.max(1, log.usage);
+    // A backlog that includes older batches is full because of its number of messages.
+    const firstId = Math.max(
+      this.own?.firstRetainedId ?? 1,
+      run[0].id - Math.ceil(limits.logEntries * MAX_LOG_FRACTION),
+    );
+    this.offsets.evictThrough(firstId - 1);
     this.offsets.add(lastOf(run).id, this.publishedBytes);
     for (const rumor of run) if (rumor.kind === 'rumor') this.publishedBytes += messageSize(rumor);
   }
 
-  /** Holds a message that the log has evicted if it is part of the backlog, and releases those that no longer are. */
-  onEvicted(own: Origin, evicted: PositionedMessage): void {
-    const firstKeptId = this.progress.hasRecipient(own) ? this.progress.replicatedEnd(own) : own.nextId;
-    own.holdFrom(firstKeptId, evicted);
-    if (own === this.own) this.offsets.evictThrough(Math.min(evicted.message.id, firstKeptId - 1));
+  /** Returns whether a message that the log is about to evict is part of the backlog. If so, retries the eviction later. */
+  pins(own: Origin, id: number): boolean {
+    const { progress } = this;
+    if (id < progress.replicatedEnd(own) || !progress.hasRecipient(own)) return false;
+    const { timers, now } = this.parts.context;
+    this.watch ??= progress.watch('own');
+    timers.armBy(this, now + POLL_INTERVAL_MS);
+    return true;
+  }
+
+  fire(): void {
+    const { log } = this.parts.rumors;
+    log.trim();
+    if (log.usage > 1) return;
+    this.watch?.cancel();
+    this.watch = undefined;
+  }
+
+  /**
+   * Returns whether a pinned log is too large to take an entry from a peer. The peer's own rumors have extra room,
+   * because two pinned neighbors would otherwise wait for each other forever.
+   */
+  blocks(origin: string | undefined, from: Peer): boolean {
+    if (this.watch === undefined) return false;
+    const { context, peers, rumors } = this.parts;
+    const name = peers.find(from)?.name;
+    const isDirect = origin !== undefined && (name === undefined || name === nodeNameOf(origin));
+    const maxUsage = this.publishedUsage * (LIMITS.pinnedLog + (isDirect ? 1 : 0));
+    if (rumors.log.usage < maxUsage || !this.isPinned) return false;
+    context.outbox.onLimit?.('pinnedLog');
+    return true;
+  }
+
+  private get isPinned(): boolean {
+    const { log } = this.parts.rumors;
+    return log.usage > 1 && this.firstPosition <= log.oldest;
   }
 
   private get own(): Origin | undefined {

@@ -332,7 +332,7 @@ export class Delivery {
     let room = INITIAL_WINDOW_BYTES + session.inFlightBytes;
     for (const { origin, from } of gaps)
       for (let id = from; id < origin.nextId; id++) {
-        const rumor = origin.getRecent(id);
+        const rumor = origin.get(id, 'cached');
         if (rumor === undefined || (room -= this.sender.sizeOf(rumor)) < 0) return true;
       }
     return false;

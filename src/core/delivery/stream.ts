@@ -258,7 +258,7 @@ export class Stream implements Timer {
   /** Estimates a cursor's unsent bytes, up to one window, so that one long origin does not keep the others waiting. */
   private estimateShare({ origin, next, end }: Cursor): number {
     if (next >= end) return 0;
-    const rumor = origin.getRecent(next);
+    const rumor = origin.get(next, 'cached');
     const rumorBytes = rumor === undefined ? ASSUMED_RUMOR_BYTES : this.listener.sizeOf(rumor);
     return Math.min(this.congestion.window, (end - next) * rumorBytes);
   }
@@ -439,7 +439,7 @@ export class Stream implements Timer {
     cursor.grantedUntil = now + settings.ackTimeout;
     cursor.askAt = now + CHECKPOINT_DELAY_MS;
     if (nextId < cursor.next) this.askAboutHole(cursor);
-    const last = cursor.isDone && nextId > peerNextId ? origin.getRecent(cursor.end - 1) : undefined;
+    const last = cursor.isDone && nextId > peerNextId ? origin.get(cursor.end - 1, 'cached') : undefined;
     if (last !== undefined) this.listener.onCompleted(last, this.peer);
   }
 

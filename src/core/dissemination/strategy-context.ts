@@ -84,7 +84,7 @@ export class StrategyContextView implements StrategyContext {
 
   rumor(origin: string, id: number): StrategyRumor | undefined {
     const known = this.parts.rumors.find(origin);
-    const stored = known?.getRecent(id) ?? this.parts.rumors.findEarly(origin, id);
+    const stored = known?.get(id) ?? this.parts.rumors.findEarly(origin, id);
     return stored === undefined || known?.isLost(stored) === true ? undefined : toStrategyRumor(stored);
   }
 

@@ -18,7 +18,6 @@ import {
 import type { DropReason } from '../protocol/events.js';
 import {
   type Dialect,
-  type MessageRumor,
   type Packet,
   type PreviousEpoch,
   type Rumor,
@@ -54,9 +53,11 @@ export class ClusterMode implements Mode {
   private readonly expiry: OriginExpiry | undefined;
   private order: EpochOrder | undefined;
   private hasReceivedFingerprints = false;
-  private retries: RetryFilter | undefined;
+  private retryFilter: RetryFilter | undefined;
   /** The origin of the node's last message on disk. Undefined once the node has published a message in this run. */
   private previousOrigin: string | undefined;
+  /** Publication time of that message, in Unix milliseconds. */
+  private previousPublishedAt = 0;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -72,7 +73,13 @@ export class ClusterMode implements Mode {
 
   start(restored: RestoredState | undefined): void {
     this.previousOrigin = restored?.lastOwnOrigin;
-    for (const origin of this.parts.rumors.origins) this.epochs.update(origin, this.lastPublicationOf(origin));
+    if (restored?.requests !== undefined)
+      this.retryFilter = new RetryFilter(restored.requests.seed, restored.requests.keys);
+    for (const origin of this.parts.rumors.origins) {
+      const publishedAt = this.publishedAtOf(origin) ?? restored?.messages.get(origin.name)?.publishedAt ?? 0;
+      if (origin.name === this.previousOrigin) this.previousPublishedAt = publishedAt;
+      this.epochs.update(origin, publishedAt);
+    }
   }
 
   // Epochs and their order.
@@ -93,13 +100,9 @@ export class ClusterMode implements Mode {
     const origin = this.previousOrigin === undefined ? undefined : this.parts.rumors.find(this.previousOrigin);
     this.previousOrigin = undefined;
     if (origin === undefined || origin.name === this.origin) return undefined;
-    const lastId = Math.max(origin.nextMessageId, origin.firstRecentId) - 1;
-    const publishedAt = this.lastPublicationOf(origin);
+    const lastId = Math.max(origin.nextMessageId, origin.firstRetainedId) - 1;
+    const publishedAt = this.publishedAtOf(origin) ?? this.previousPublishedAt;
     return lastId === 0 ? undefined : { epoch: epochOf(origin.name), lastId, publishedAt };
-  }
-
-  private lastPublicationOf(origin: Origin): number {
-    return this.publishedAtOf(origin) ?? origin.lastMessage?.cluster?.publishedAt ?? 0;
   }
 
   validate(packet: Packet): DropReason | undefined {
@@ -201,10 +204,8 @@ export class ClusterMode implements Mode {
     return this.parts.rumors.hasRemovedOrigins ? fingerprint(this.origin) : 0;
   }
 
-  isRetry(message: MessageRumor): boolean {
-    if (!message.cluster?.requestId) return false;
-    this.retries ??= new RetryFilter(this.parts.rumors.log, this.parts.context.secureRandom('retries').next());
-    return this.retries.add(message);
+  get retries(): RetryFilter {
+    return (this.retryFilter ??= new RetryFilter(this.parts.context.secureRandom('retries').next()));
   }
 
   // Every peer is a Peerster node of the same cluster.

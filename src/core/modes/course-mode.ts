@@ -177,7 +177,7 @@ export class CourseMode implements Mode {
   }
 
   nextIdFor(peer: Peer, origin: Origin): number {
-    return this.isReference(peer) ? Math.max(origin.nextMessageId, origin.firstRecentId) : origin.nextId;
+    return this.isReference(peer) ? Math.max(origin.nextMessageId, origin.firstRetainedId) : origin.nextId;
   }
 
   statusFor(peer: Peer, first: readonly Origin[], bytes: number): Status {

@@ -7,8 +7,7 @@ import { fingerprint, fingerprintBytes } from '../hashing/fingerprint.js';
 import { ATTRIBUTE_NAMES, type Content, NO_ATTRIBUTES } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
-import type { MessageRumor } from '../protocol/packet.js';
-import type { MessageLog } from '../rumors/log.js';
+import type { ClusterFields, MessageRumor } from '../protocol/packet.js';
 
 /** Remembers the requests of at least the last `LIMITS.retryWindow` log entries. */
 export class RetryFilter {
@@ -16,23 +15,26 @@ export class RetryFilter {
   private recent = new Set<number>();
   private older = new Set<number>();
 
-  /** @param seed Secret seed of the fingerprints, so that one origin cannot suppress the messages of another. */
+  /**
+   * @param seed Secret seed of the fingerprints, so that one origin cannot suppress the messages of another.
+   * @param keys The keys from before a restart, which had the same seed.
+   */
   constructor(
-    log: MessageLog,
     private readonly seed: number,
+    keys: readonly number[] = [],
   ) {
-    for (let position = Math.max(log.oldest, log.next - LIMITS.retryWindow); position < log.next; position++) {
-      const entry = log.at(position);
-      if (entry.kind !== 'gap' && entry.message.kind === 'rumor') this.add(entry.message);
-    }
+    for (const key of keys) this.add(key);
   }
 
-  /** Records a message. Returns whether an earlier message had the same node name, request and content. */
-  add({ origin, content, cluster }: MessageRumor): boolean {
-    if (cluster === undefined || cluster.requestId === '') return false;
-    const { requestId, requestIndex } = cluster;
+  /** Returns the fingerprint of the node name, the request and the content of a message that has a request ID. */
+  keyOf({ origin, content, cluster }: MessageRumor): number {
+    const { requestId, requestIndex } = cluster as ClusterFields;
     const request = fingerprint(requestId, this.seed, requestIndex);
-    const key = fingerprintContent(content, fingerprint(nodeNameOf(origin), request / 2 ** 32, request));
+    return fingerprintContent(content, fingerprint(nodeNameOf(origin), request / 2 ** 32, request));
+  }
+
+  /** Records the key of a message. Returns whether an earlier message had the same key. */
+  add(key: number): boolean {
     const isRetry = this.recent.has(key) || this.older.has(key);
     if (this.recent.size >= LIMITS.retryWindow) [this.older, this.recent] = [this.recent, new Set()];
     this.recent.add(key);

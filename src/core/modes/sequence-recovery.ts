@@ -50,8 +50,8 @@ export class SequenceRecovery implements Timer {
   /** Time from which the maximum wait is measured, in monotonic milliseconds. */
   private startedAt: number;
   private hasAwaitedHistory = false;
-  /** Messages with unconfirmed IDs that a gap has removed from this node's origin. They must be republished. */
-  private displaced: readonly MessageRumor[] | undefined;
+  /** The messages with unconfirmed IDs that have been collected for republishing, for example before a gap. */
+  private displaced: MessageRumor[] | undefined;
   /** The next unused ID that was recorded outside the log (`RecoveryStart.nextOwnId`). */
   private readonly restoredNextId: number;
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
@@ -223,7 +223,7 @@ export class SequenceRecovery implements Timer {
   onSkipping(): void {
     if (!this.isSettled) return this.extendWait();
     if (this.unconfirmedFrom === 0) return;
-    this.displaced = this.listIssued();
+    this.collectIssued();
     this.conflictingIds = 'all';
     this.reissueSoon();
   }
@@ -255,9 +255,17 @@ export class SequenceRecovery implements Timer {
     this.publisher.onSettled();
   }
 
-  private listIssued(): readonly MessageRumor[] {
-    const stored = this.rumors.find(this.context.name)?.messagesFrom(this.unconfirmedFrom) ?? [];
-    return [...(this.displaced ?? []), ...stored];
+  /** Adds the unconfirmed messages to `displaced`. Returns false if some of them must be read from the disk first. */
+  private collectIssued(): boolean {
+    const own = this.rumors.find(this.context.name);
+    const displaced = (this.displaced ??= []);
+    const from = Math.max(this.unconfirmedFrom, own?.firstRetainedId ?? 1, (displaced.at(-1)?.id ?? 0) + 1);
+    for (let id = from; own !== undefined && id <= this.unconfirmedTo; id++) {
+      const rumor = own.get(id);
+      if (rumor === undefined) return false;
+      if (rumor.kind === 'rumor') displaced.push(rumor);
+    }
+    return true;
   }
 
   private get isBehind(): boolean {
@@ -300,7 +308,8 @@ export class SequenceRecovery implements Timer {
   private reissue(): void {
     const { conflictingIds, unconfirmedTo, earlierIds } = this;
     if (conflictingIds === undefined) return;
-    const issued = this.listIssued();
+    if (!this.collectIssued()) return this.context.timers.arm(this, this.context.now + READ_RETRY_MS);
+    const issued = this.displaced ?? [];
     const isTaken = (id: number): boolean => conflictingIds === 'all' || conflictingIds.has(id);
     const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
     this.conflictingIds = this.displaced = undefined;
@@ -317,3 +326,6 @@ const MAX_TIMEOUT_FACTOR = 25;
 
 /** Time without progress after which the node asks for its earlier rumors, as a multiple of `idRecoveryTimeout`. */
 const REQUEST_INTERVAL_FACTOR = 5;
+
+/** Delay before the node looks again for a message that is being read from the disk. */
+const READ_RETRY_MS = 10;

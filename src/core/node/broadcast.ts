@@ -109,6 +109,11 @@ export class Broadcast {
 
   // Receiving.
 
+  /** Returns whether the log can take another entry from a peer. `origin` is undefined unless the entry is a rumor. */
+  hasRoomFor(origin: string | undefined, from: Peer): boolean {
+    return !this.parts.rumors.log.isWriteBufferFull && this.ownBacklog?.blocks(origin, from) !== true;
+  }
+
   /** Returns whether this joining node ignores an origin's rumors until it has decided which of them it wants. */
   isDeciding(origin: string, from: Peer): boolean {
     return this.join !== undefined && (this.join.holdsRumorsFrom(from) || this.history.isDeclining(origin));
@@ -116,7 +121,7 @@ export class Broadcast {
 
   /** Processes a stream's checkpoint or the report for one. Returns the reason if the packet is dropped. */
   receiveCheckpoint(packet: Checkpoint, from: Peer): DropReason | void {
-    const { peers, rumors, settings } = this.parts;
+    const { peers, settings } = this.parts;
     if (!settings.extensions) return 'unknown-kind';
     if (packet.kind === 'checkpointReport') {
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
@@ -128,8 +133,11 @@ export class Broadcast {
       return 'unsolicited';
     }
     this.parts.mode.onCheckpoint?.(from);
-    const isDiskReady = !rumors.log.isWriteBufferFull;
-    return this.delivery.onCheckpoint(packet, from, (origin) => isDiskReady && !this.isDeciding(origin, from));
+    return this.delivery.onCheckpoint(
+      packet,
+      from,
+      (origin) => this.hasRoomFor(origin, from) && !this.isDeciding(origin, from),
+    );
   }
 
   receiveStatus(received: StatusPacket, from: Peer): void {

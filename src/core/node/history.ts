@@ -168,8 +168,8 @@ export class History implements Timer {
     const { log } = rumors;
     const earlierIds = new Map<string, number>();
     for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - MAX_REWOUND_ENTRIES); position--) {
-      const entry = log.at(position);
-      if (entry.at <= context.now - age) break;
+      const entry = log.read(position, 'cached');
+      if (entry === undefined || entry.at <= context.now - age) break;
       const { kind, origin, id } = summarize(entry);
       if (kind === 'rumor') earlierIds.set(origin, id);
     }

@@ -30,6 +30,7 @@ import type { Settings } from '../protocol/settings.js';
 import { Timers } from '../protocol/timers.js';
 import { VIRTUAL_EPOCH_MS } from '../protocol/virtual-epoch.js';
 import type { OpenedLog } from '../rumors/log.js';
+import type { VolatileSegments } from '../rumors/log-segments.js';
 import { type OriginListener, RumorStore } from '../rumors/rumor-store.js';
 import { LocalVersionVector } from '../rumors/version-vector.js';
 import { DurabilityGate } from './durability-gate.js';
@@ -74,6 +75,8 @@ export interface NodeOptions {
   readonly membership?: MembershipOptions | undefined;
   /** The persistent log and the state restored from it. If unset, the node stores its messages only in memory. */
   readonly storage?: OpenedLog | undefined;
+  /** Keeps the older entries of a log without `storage` in encoded form. If unset, they stay objects. */
+  readonly segments?: VolatileSegments | undefined;
 }
 
 /** The context, outbox and shared state that all components of a node receive. */
@@ -132,11 +135,12 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
       mode,
     );
     this.vector = new LocalVersionVector(this.rumors, settings.extensions ? STANDARD_CAPABILITIES | capabilities : 0);
+    if (options.segments !== undefined) this.rumors.log.keepIn(options.segments);
     if (storage === undefined) return;
     this.gate = new DurabilityGate(mode.origin, options.outbox, storage.log);
     this.peers.restore(storage.restored.peers);
     this.rumors.restore(storage.restored, storage.log, this.gate);
-    this.vector.setStateBit(Capability.gaps, storage.restored.entries.gapEnds.size > 0);
+    this.vector.setStateBit(Capability.gaps, storage.restored.gaps.length > 0);
   }
 
   get origin(): string {

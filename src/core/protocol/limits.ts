@@ -312,6 +312,11 @@ export const LIMITS = {
    * request IDs. The oldest entry is evicted first. The limit is lower if the process has less than 2 GiB of memory.
    */
   logBytes: 268_435_456,
+  /**
+   * Maximum size of a log without a disk, as a multiple of its limits, while its oldest entry is a message of the node
+   * that no neighbor has. At this size, the node stops accepting relayed messages.
+   */
+  pinnedLog: 2,
 } as const;
 
 export type LimitName = keyof typeof LIMITS;

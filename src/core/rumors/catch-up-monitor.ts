@@ -27,7 +27,7 @@ export class CatchUpMonitor {
   sample(): boolean {
     const { log } = this;
     let isCatchingUp = log.isWriteBufferFull;
-    for (let position = Math.max(this.position, log.oldestOfRun); position < log.next; position++) {
+    for (let position = Math.max(this.position, log.tailStart); position < log.next; position++) {
       const entry = log.at(position);
       if (entry.kind === 'gap' || entry.message.kind !== 'rumor') continue;
       const { origin, cluster } = entry.message;

@@ -31,6 +31,8 @@ interface Acceptance<From> {
   readonly receivedFrom: From | undefined;
   /** Time at which the node appended the entry, in monotonic milliseconds. */
   readonly at: number;
+  /** The key under which the `RetryFilter` has recorded the message. Set only in a log on a disk. */
+  readonly requestKey?: number | undefined;
 }
 
 /** Anything that a node delivers to its users. */
@@ -56,6 +58,9 @@ export interface SkippedRange {
 /** The kinds of entries that users see. */
 export type LogEntryKind = LoggedMessage['kind'] | 'gap';
 
+/** The kinds by the number that represents them on disk. */
+export const ENTRY_KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private', 'gap'];
+
 /** The properties of an entry that are needed without its payload. A retry is summarized like any other rumor. */
 export interface EntrySummary {
   readonly kind: LogEntryKind | 'route';
@@ -68,6 +73,9 @@ export interface EntrySummary {
   readonly topic: string;
   /** Number of bytes that count toward the size limit of the log (see `messageSize`). */
   readonly size: number;
+  /** Publication time of a message in a cluster, in Unix milliseconds. */
+  readonly publishedAt?: number | undefined;
+  readonly requestKey?: number | undefined;
 }
 
 export function summarize(entry: DurableEntry<unknown>): EntrySummary {
@@ -77,8 +85,10 @@ export function summarize(entry: DurableEntry<unknown>): EntrySummary {
     const { origin, id } = entry.rumor;
     return { kind: 'route', origin, firstId: id, id, topic: '', size: 0 };
   }
-  const { message } = entry;
+  const { message, requestKey } = entry;
   const { kind, origin, content } = message;
   const id = message.kind === 'rumor' ? message.id : 0;
-  return { kind, origin, firstId: id, id, topic: content.attributes.topic, size: messageSize(message) };
+  const publishedAt = message.kind === 'rumor' ? message.cluster?.publishedAt : undefined;
+  const { topic } = content.attributes;
+  return { kind, origin, firstId: id, id, topic, size: messageSize(message), publishedAt, requestKey };
 }

@@ -1,32 +1,29 @@
 // The message log, which records the messages that a node has accepted, in order.
 //
-// The log is append-only, and evicts its oldest entries when it exceeds its capacity. Readers keep their own position
-// in the log, so they need no queues. Positions are consecutive and zero-based. The offset that the API reports is the
-// position plus 1.
+// The log is append-only, and has one start and one end for all readers (docs/design/log.md). Readers keep their own
+// position in the log, so they need no queues. Positions are consecutive and zero-based. The offset that the API reports
+// is the position plus 1.
 //
-// With a `DurableLog`, readers see an entry only after the entry has been persisted, and the log never evicts an entry
-// before that. The log can therefore exceed its limits until the storage calls `trim` after the write. The node accepts
-// no messages while too many are unsaved.
+// The newest entries are objects, and form the tail. Older entries are read from the `LogSegments`. An emulated node
+// without a disk has only a tail, because emulated nodes share their rumor objects.
 //
-// The newest entries are objects. Older entries are in an `EntryStore` and are decoded on demand. The store has the
-// entries from before a restart, and those that the log hands over after `offloadTo`. The emulator does not offload,
-// because its nodes share their rumor objects.
+// With a `DurableLog`, readers see an entry only after it has been persisted, and only the storage deletes entries.
+// Without one, the log evicts its oldest entries when it exceeds its capacity.
 
 import { append } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { RejoinAddress } from '../protocol/member.js';
-import type { Rumor } from '../protocol/packet.js';
-import { type DurableEntry, type EntrySummary, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
-import { indexKey, LogIndex } from './log-index.js';
-import { MessageIndex } from './message-index.js';
+import { type DurableEntry, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
+import type { DurableSegments, IndexedEntry, LogSegments, ReadMode, VolatileSegments } from './log-segments.js';
+import { DeletedKeys, keyOfKind, keyOfNode, keyOfTopic, type LogSelection, Selector } from './log-selection.js';
 
-/** The bounded, append-only log of the messages that a node has accepted. */
+/** The append-only log of the messages that a node has accepted. */
 export class MessageLog {
   /** The persistent copy of the log, or undefined if the log exists only in memory. */
   durable: DurableLog | undefined;
-  /** Position of the oldest entry that has not been evicted. */
+  /** Position of the oldest retained entry. */
   oldest = 0;
   /**
    * If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. The
@@ -35,24 +32,22 @@ export class MessageLog {
   declare evicted?: LogEntry[];
   /** Set together with `durable`. The field is only declared, so that it takes no space in other logs. */
   declare private gate?: AppendListener;
-  private entries: (LogEntry | undefined)[] = [];
-  /** Position of `entries[0]`. The slots of evicted entries stay in the array until they make up half of it. */
+  /** This field and the next two are only declared, so that they take no space in an emulated node. */
+  declare segments?: LogSegments;
+  /** The same object as `segments` if the log has no disk. */
+  declare private volatile?: VolatileSegments;
+  declare private deleted?: DeletedKeys;
+  private tail: (LogEntry | undefined)[] = [];
+  /** Position of `tail[0]`. The slots of deleted entries stay in the array until they make up half of it. */
   private firstPosition = 0;
-  /** The entries that precede `entries`. This field and the next two are only declared, so that they take no space. */
-  declare private store?: EntryStore;
-  /** The position after the entries from before the restart. */
-  declare private restoredEnd?: number;
-  /** Set by `offloadTo`. A direct-mapped cache of entries from `store`, which lets readers share the decoding. */
-  declare private decoded?: ({ readonly position: number; readonly entry: LogEntry } | undefined)[];
-  /** Undefined until the log has a private message, a gap or a message with a topic. */
-  private index: LogIndex | undefined;
+  private tailBytes = 0;
   /** The sum of `EntrySummary.size` over the retained entries, in bytes. */
   bytes = 0;
 
   constructor(
     private readonly capacity: number = LIMITS.logEntries,
     private readonly byteCapacity: number = LIMITS.logBytes,
-    private readonly listener?: EvictionListener,
+    private readonly listener?: RetentionListener,
   ) {}
 
   /** The position after the last entry that readers may see. Entries that are not persisted yet are hidden. */
@@ -60,25 +55,25 @@ export class MessageLog {
     return this.durable === undefined ? this.next : Math.max(this.oldest, this.durable.persistedEnd);
   }
 
-  /** Position of the oldest retained entry that this run has appended. */
-  get oldestOfRun(): number {
-    return Math.max(this.oldest, this.restoredEnd ?? 0);
+  /** Position of the oldest entry in the tail. The tail includes the last saved entry and all unsaved entries. */
+  get tailStart(): number {
+    return Math.max(this.oldest, this.firstPosition);
   }
 
   /** The position at which the next entry will be appended. */
   get next(): number {
-    return this.firstPosition + this.entries.length;
+    return this.firstPosition + this.tail.length;
   }
 
-  /** Whether the log retains too many entries or bytes. A single entry may exceed the limit on bytes. */
-  get isOverLimit(): boolean {
-    const count = this.next - this.oldest;
-    return count > this.capacity || (this.bytes > this.byteCapacity && count > 1);
+  /** The size of a log without a disk, as a multiple of its limits. A single entry may exceed the limit on bytes. */
+  get usage(): number {
+    const count = this.durable === undefined ? this.next - this.oldest : 0;
+    return Math.max(count / this.capacity, count > 1 ? this.bytes / this.byteCapacity : 0);
   }
 
   /**
    * Whether so much data is waiting for the disk that the node must accept no messages. The limit is a fraction of the
-   * log's capacity, so that readers have time to read the entries that a sync reveals before the log evicts them.
+   * log's capacity, because unsaved entries stay in memory.
    */
   get isWriteBufferFull(): boolean {
     const { durable } = this;
@@ -97,26 +92,28 @@ export class MessageLog {
     if (this.durable?.full !== undefined) throw this.durable.full;
   }
 
-  /** Initializes the log with the entries from before a restart. Call this method first, and `attach` next. */
-  restore(restored: RestoredEntries): void {
-    this.store = restored.source;
-    this.oldest = restored.start;
-    this.firstPosition = this.restoredEnd = restored.end;
-    this.bytes = restored.bytes;
-    this.index = restored.index;
-  }
-
-  /** Persists all later entries to `durable`, and evicts the restored entries that exceed the limits. */
-  attach(durable: DurableLog, gate?: AppendListener): void {
+  /** Continues a log on a disk, whose last entries are `tail`. The log must be empty. */
+  attach(durable: DurableLog, tail: readonly LogEntry[], gate?: AppendListener): void {
+    const { segments } = durable;
     this.durable = durable;
     if (gate !== undefined) this.gate = gate;
-    this.evictExcess();
+    this.segments = segments;
+    this.deleted = segments.deleted;
+    this.oldest = segments.start;
+    this.bytes = segments.size;
+    this.tail = [...tail];
+    this.tailBytes = sizeOf(tail);
+    this.firstPosition = segments.end - tail.length;
+    segments.onDeleted = (lastIds) => {
+      this.advanceStart(segments.start);
+      this.bytes = segments.size;
+      for (const [origin, id] of lastIds) this.listener?.onDeleted(origin, id);
+    };
   }
 
-  /** Keeps only the newest entries as objects from now on. If the log was restored, `store` must be its source. */
-  offloadTo(store: EntryStore): void {
-    this.store = store;
-    this.decoded = new Array<undefined>(DECODED_ENTRIES).fill(undefined);
+  /** Keeps the older entries of a log without a disk in `segments`. The log must be empty. */
+  keepIn(segments: VolatileSegments): void {
+    this.segments = this.volatile = segments;
   }
 
   /** Writes an entry to the disk, if there is one. Use `append` for any entry but a route rumor. */
@@ -130,138 +127,157 @@ export class MessageLog {
     const position = this.next;
     const summary = summarize(entry);
     this.persist(entry);
-    this.entries = append(this.entries, entry);
+    this.volatile?.index(summary);
+    this.tail = append(this.tail, entry);
     this.bytes += summary.size;
-    const key = indexKey(summary);
-    if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
+    this.tailBytes += summary.size;
     this.trim();
     return position;
   }
 
-  /** Evicts the saved entries that exceed the limits, and hands old entries to the store. */
+  /** Evicts the entries that exceed the limits of a log without a disk, and shortens the tail. */
   trim(): void {
-    this.evictExcess();
-    if (this.decoded !== undefined) this.offloadExcess();
+    while (this.usage > 1 && this.evictOldest());
+    if (this.segments !== undefined) this.shortenTail();
   }
 
   /**
-   * Returns the next position at or after `position` that may contain a selected entry, or `end` if there is none.
-   * Private messages and topics are indexed. For other selections, `position` is returned unchanged. It is also
-   * returned if a selected entry may have been evicted since `position`, so that reading it reports the loss.
-   */
-  seek(position: number, { kind, topic }: LogSelection): number {
-    if (kind !== 'private' && topic === undefined) return position;
-    return Math.min(this.index?.from(position, topic) ?? this.end, this.end);
-  }
-
-  /** Like `seek`, but searches backward. Returns `oldest - 1` if there is no selected entry at or before `position`. */
-  seekBack(position: number, { kind, topic }: LogSelection): number {
-    if (kind !== 'private' && topic === undefined) return position;
-    return Math.max(this.index?.upTo(position, topic) ?? -1, this.oldest - 1);
-  }
-
-  /**
-   * Returns the entry at a position, even if the entry is not persisted yet.
+   * Returns the entry at a position, even if it is not persisted yet. Returns undefined if it must be loaded first.
    *
-   * @throws PeersterError with code RESUME_TOKEN_EXPIRED and metadata `oldestOffset` if the entry was evicted.
+   * @throws PeersterError with code RESUME_TOKEN_EXPIRED and metadata `oldestOffset` if the entry was deleted.
    * @throws PeersterError with code OFFSET_OUT_OF_RANGE and metadata `endOffset` if the entry does not exist yet.
    */
-  at(position: number): LogEntry {
-    if (position < this.oldest) {
+  read(position: number, mode: ReadMode = 'client'): LogEntry | undefined {
+    if (position < this.oldest)
       throw new PeersterError(
         'RESUME_TOKEN_EXPIRED',
         `message ${position + 1} is no longer in the log; the oldest available offset is ${this.oldest + 1}`,
-        {
-          oldestOffset: String(this.oldest + 1),
-        },
+        { oldestOffset: String(this.oldest + 1) },
       );
-    }
-    const entry =
-      position < this.firstPosition ? this.readStored(position) : this.entries[position - this.firstPosition];
-    if (entry === undefined)
+    if (position >= this.next)
       throw new PeersterError(
         'OFFSET_OUT_OF_RANGE',
         `log position ${position} has not been written yet; the next position is ${this.end}`,
-        {
-          endOffset: String(this.end),
-        },
+        { endOffset: String(this.end) },
       );
+    return position < this.firstPosition
+      ? this.segments?.read(position, mode)
+      : this.tail[position - this.firstPosition];
+  }
+
+  /** Like `read`, for an entry that needs no load because it is in the tail, or because the log has no real disk. */
+  at(position: number): LogEntry {
+    const entry = this.read(position, 'inspection');
+    if (entry === undefined) throw new Error(`log position ${position} is not in memory`);
     return entry;
   }
 
-  /** The position from which `at` may be used. */
-  get tailStart(): number {
-    return Math.max(this.oldest, this.firstPosition);
+  /**
+   * Calls `callback` once, when a `read` or `seek` that has returned undefined for this position can make progress, or
+   * when the position has been deleted. Returns a function that cancels the wait.
+   */
+  whenReadable(position: number, callback: () => void): () => void {
+    return (this.segments as LogSegments).whenReadable(position, callback);
   }
 
-  /** Like `at`, but for any retained position. Returns undefined if the entry must be loaded first. */
-  read(position: number): LogEntry | undefined {
-    return this.at(position);
+  /**
+   * Returns a position from `position` up to `end` before which no entry is selected, or undefined if an index must be
+   * loaded first. Returns `position` if a selected entry may have been deleted since, so that `read` reports the loss.
+   */
+  seek(position: number, selection: LogSelection): number | undefined {
+    if (position >= this.end || selectsAll(selection) || this.mayHaveDeleted(position, selection)) return position;
+    const found = this.search(Math.max(position, this.oldest), new Selector(selection), 1);
+    if (found === undefined) return position < this.oldest ? this.oldest : undefined;
+    return Math.min(found, this.end);
   }
 
-  /** Calls `callback` once a failed `read` or `seek` can make progress. Returns a function that cancels the wait. */
-  whenReadable(_position: number, _callback: () => void): () => void {
-    return () => {};
+  /** Like `seek`, but searches backward. Returns a position below `oldest` if no retained entry is selected. */
+  seekBack(position: number, selection: LogSelection): number | undefined {
+    if (position < this.oldest || selectsAll(selection)) return position;
+    const found = this.search(position, new Selector(selection), -1);
+    return found === undefined ? undefined : Math.max(found, this.oldest - 1);
   }
 
   /** Returns whether a deleted entry at or after `position` may have been selected. */
   mayHaveDeleted(position: number, selection: LogSelection): boolean {
-    return position < this.oldest && this.seek(position, selection) < this.oldest;
+    return position < this.oldest && position < (this.deleted as DeletedKeys).endOfMatches(new Selector(selection));
   }
 
-  private readStored(position: number): LogEntry | undefined {
-    const { store, decoded } = this;
-    if (store === undefined || decoded === undefined) return store?.read(position);
-    const cached = decoded[position % DECODED_ENTRIES];
-    if (cached?.position === position) return cached.entry;
-    const entry = store.read(position);
-    decoded[position % DECODED_ENTRIES] = { position, entry };
-    return entry;
-  }
-
-  /** Hands blocks of old entries to the store. Unsaved entries stay, because the store may read from the disk. */
-  private offloadExcess(): void {
-    for (;;) {
-      const first = Math.max(this.oldest, this.firstPosition);
-      const end = first + BLOCK_ENTRIES;
-      if (end + TAIL_ENTRIES > this.next || end > this.end) return;
-      const block = this.entries.splice(0, end - this.firstPosition).slice(-BLOCK_ENTRIES);
-      this.store?.add?.(first, block as LogEntry[]);
-      this.firstPosition = end;
+  private search(from: number, selector: Selector, step: 1 | -1): number | undefined {
+    if (this.segments !== undefined) return this.segments.seek(from, selector, step);
+    const limit = from + step * MAX_SCANNED_ENTRIES;
+    let position = from;
+    for (; position !== limit && position >= this.oldest && position < this.next; position += step) {
+      const { kind, nodeKey, topicKey } = this.describe(position);
+      if (selector.matches(kind, nodeKey, topicKey)) break;
     }
+    return position;
   }
 
-  /** Evicts the oldest entries until the log is within its limits. The newest and all unsaved entries are kept. */
-  private evictExcess(): void {
-    while (this.isOverLimit && this.oldest < this.end) {
-      const entry = this.at(this.oldest);
-      const summary = summarize(entry);
-      const key = indexKey(summary);
-      if (key !== undefined) this.index?.evict(key, this.oldest);
-      this.bytes -= summary.size;
-      this.releaseOldest();
-      this.evicted?.push(entry);
-      this.listener?.onEvicted(entry, this.oldest - 1);
+  private describe(position: number): IndexedEntry {
+    if (this.volatile !== undefined) return this.volatile.describe(position);
+    const { kind, origin, id, size, topic } = summarize(this.at(position));
+    return { kind: kind as LogEntryKind, origin, id, size, nodeKey: keyOfNode(origin), topicKey: keyOfTopic(topic) };
+  }
+
+  /** Returns false if the oldest entry must be kept. */
+  private evictOldest(): boolean {
+    const { kind, origin, id, size, nodeKey, topicKey } = this.describe(this.oldest);
+    if (kind === 'rumor' && this.listener?.mustKeep?.(origin, id) === true) return false;
+    const start = this.oldest + 1;
+    this.evicted?.push(this.at(this.oldest));
+    (this.deleted ??= new DeletedKeys()).ends.set(keyOfKind(kind), start).set(nodeKey, start).set(topicKey, start);
+    this.bytes -= size;
+    this.advanceStart(start);
+    this.volatile?.release(start);
+    if (id > 0) this.listener?.onDeleted(origin, id);
+    return true;
+  }
+
+  private advanceStart(start: number): void {
+    const deletedCount = start - this.firstPosition;
+    for (let at = this.tailStart - this.firstPosition; at < deletedCount; at++) {
+      this.tailBytes -= summarize(this.tail[at] as LogEntry).size;
+      this.tail[at] = undefined;
     }
+    this.oldest = start;
+    if (deletedCount * 2 < this.tail.length) return;
+    this.tail = this.tail.slice(deletedCount);
+    this.firstPosition = start;
   }
 
-  private releaseOldest(): void {
-    const evictedCount = ++this.oldest - this.firstPosition;
-    this.store?.release(this.oldest);
-    if (evictedCount <= 0) return;
-    this.entries[evictedCount - 1] = undefined;
-    if (evictedCount * 2 < this.entries.length) return;
-    this.entries = this.entries.slice(evictedCount);
-    this.firstPosition = this.oldest;
+  /** Removes pages of saved entries from a tail that exceeds its limits. */
+  private shortenTail(): void {
+    const entries = this.durable === undefined ? TAIL_ENTRIES.withoutDisk : TAIL_ENTRIES.withDisk;
+    const maxEntries = Math.min(entries, this.capacity);
+    const maxBytes = Math.min(MAX_TAIL_BYTES, this.byteCapacity);
+    while (this.next - this.tailStart > maxEntries || this.tailBytes > maxBytes) {
+      const first = this.tailStart;
+      const count = Math.min(MAX_PAGE_ENTRIES, Math.ceil((this.next - first) / 4), this.end - 1 - first);
+      if (count <= 0) return;
+      const page = this.tail.splice(0, first + count - this.firstPosition).slice(-count) as LogEntry[];
+      this.volatile?.store(first, page);
+      this.tailBytes -= sizeOf(page);
+      this.firstPosition = first + count;
+    }
   }
 }
 
-/** Number of the newest entries that stay objects, because peers and watchers are likely to read them soon. */
-const TAIL_ENTRIES = 1_024;
-/** Number of entries that the log hands to its store at a time. */
-const BLOCK_ENTRIES = 256;
-/** Number of slots in the cache of decoded entries. */
-const DECODED_ENTRIES = 512;
+function selectsAll({ kind, origin, topic }: LogSelection): boolean {
+  return kind === undefined && origin === undefined && topic === undefined;
+}
+
+function sizeOf(entries: readonly LogEntry[]): number {
+  return entries.reduce((sum, entry) => sum + summarize(entry).size, 0);
+}
+
+/** Limits on the entries that stay objects, because peers and watchers are likely to read them soon. */
+const TAIL_ENTRIES = { withoutDisk: 1_280, withDisk: 4_352 };
+const MAX_TAIL_BYTES = 4_194_304;
+/** Maximum number of entries that leave the tail at a time. */
+const MAX_PAGE_ENTRIES = 256;
+/** Maximum number of entries that one `seek` examines in a log without segments. */
+const MAX_SCANNED_ENTRIES = 256;
 
 /** Fraction of the log's capacity, in entries or in bytes, that may be waiting for the disk. */
 const UNSAVED_FRACTION = 1 / 4;
@@ -273,22 +289,16 @@ const UNSAVED_FRACTION = 1 / 4;
 const UNSAVED_BYTES = { min: 1_048_576, max: 16_777_216 };
 const MIN_UNSAVED_ENTRIES = 1_024;
 
-/** The criteria of a reader that the log's index can use. A topic also selects gaps. */
-export interface LogSelection {
-  /** A node name, which selects all epochs of the node. */
-  readonly origin?: string | undefined;
-  readonly kind?: LogEntryKind | undefined;
-  readonly topic?: string | undefined;
-}
-
 export interface AppendListener {
   /** Called after an entry has been passed to the `DurableLog`. */
   onAppended(entry: DurableEntry): void;
 }
 
-interface EvictionListener {
-  /** Called after an entry has been evicted from the log. */
-  onEvicted(entry: LogEntry, position: number): void;
+interface RetentionListener {
+  /** Returns whether a log without a disk must keep a message, and thereby all later entries, beyond its limits. */
+  mustKeep?(origin: string, id: number): boolean;
+  /** Called after retention has deleted an origin's message or gap that ends at `id`. */
+  onDeleted(origin: string, id: number): void;
 }
 
 /**
@@ -296,8 +306,7 @@ interface EvictionListener {
  * background.
  */
 export interface DurableLog {
-  /** Access to the rumors that are still on disk after they have been evicted from memory. */
-  readonly archive?: RumorArchive | undefined;
+  readonly segments: DurableSegments;
   /**
    * The position below which all entries survive a crash. Later entries are hidden from readers, because a crash could
    * cause their positions to be reused for other messages.
@@ -330,19 +339,6 @@ export interface DurableLog {
   forgetOrigin?(name: string, horizon: number | undefined): void;
 }
 
-/** Reads evicted rumors from persistent storage in the background, so that they can still be sent to peers. */
-export interface RumorArchive {
-  /** Returns the ID from which the archive has all logged rumors of an origin, or Infinity if it has none. */
-  firstId(origin: string): number;
-  /**
-   * Returns an origin's first logged rumor whose ID is at least `id`. If the rumor is not cached, starts loading it and
-   * returns undefined. The caller must then try again later.
-   */
-  findFrom(origin: string, id: number): Rumor | undefined;
-  /** Permanently raises an origin's `firstId` to at least `id`, because messages below that ID may be missing. */
-  startAt(origin: string, id: number): void;
-}
-
 /** A persistent log together with the state that was restored from it. */
 export interface OpenedLog {
   readonly log: DurableLog;
@@ -354,7 +350,14 @@ export interface OpenedLog {
 export interface RestoredState {
   /** The first retained ID of each origin. Rumors with lower IDs were accepted earlier and have been evicted. */
   readonly nextIds: ReadonlyMap<string, number>;
-  readonly entries: RestoredEntries;
+  /** The last entries of the log. */
+  readonly tail: readonly LogEntry[];
+  /** The retained messages of each origin, in the order in which the origins first appeared. */
+  readonly messages: ReadonlyMap<string, RestoredMessages>;
+  /** The retained gaps, oldest first. */
+  readonly gaps: readonly LoggedGap[];
+  /** The state of the `RetryFilter`: its seed, and the request keys of the last entries. */
+  readonly requests?: { readonly seed: number; readonly keys: readonly number[] } | undefined;
   /** Per-origin state that the log entries do not contain, such as routes. */
   readonly origins: readonly RestoredOrigin[];
   /** See `Tombstones.horizon`. */
@@ -394,53 +397,19 @@ export interface RestoredOrigin {
   readonly isRemoved?: boolean | undefined;
 }
 
-/** Stores the older entries of a log in encoded form, in memory or on disk. */
-export interface EntryStore {
-  /** Takes over the consecutive entries that start at `position`. A store that reads the disk has them already. */
-  add?(position: number, entries: readonly LogEntry[]): void;
-  /** Decodes an entry. Throws DISK_FAILED if the disk cannot be read. */
-  read(position: number): LogEntry;
-  /** Signals that entries below `position` will not be read again. */
-  release(position: number): void;
+/** What the summaries of the segments record about the messages of one origin. */
+export interface RestoredMessages {
+  readonly lastId: number;
+  /** The peers that delivered the first and the last message. */
+  readonly firstSender: Peer | undefined;
+  readonly lastSender: Peer | undefined;
+  /** Publication time of the last message, in Unix milliseconds. Known only in a cluster. */
+  readonly publishedAt: number | undefined;
 }
 
-/**
- * An index of the log entries from before a restart, by position and by origin. The entries stay on disk, because there
- * may be a million of them and few are ever read again.
- */
-export class RestoredEntries {
-  /** The position after the last restored entry. */
-  end: number;
-  /** The sum of `EntrySummary.size` over all entries. */
-  bytes = 0;
-  /** The restored messages of each origin, in the order in which the origins first appeared. */
-  readonly messagesByOrigin = new Map<string, MessageIndex>();
-  /** The ID after each origin's last gap. `messagesByOrigin` contains only the messages that follow that gap. */
-  readonly gapEnds = new Map<string, number>();
-  /** The index that the log continues to use. Undefined if no entry is indexed. */
-  index: LogIndex | undefined;
-
-  constructor(
-    readonly start: number,
-    readonly source: EntryStore,
-  ) {
-    this.end = start;
-  }
-
-  /** Adds the next entry to the index. */
-  add(entry: EntrySummary): void {
-    const { kind, origin, id } = entry;
-    const position = this.end++;
-    this.bytes += entry.size;
-    const key = indexKey(entry);
-    if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
-    if (kind === 'gap') {
-      this.gapEnds.set(origin, id + 1);
-      this.messagesByOrigin.delete(origin);
-    }
-    if (kind !== 'rumor') return;
-    let messages = this.messagesByOrigin.get(origin);
-    if (messages === undefined) this.messagesByOrigin.set(origin, (messages = new MessageIndex()));
-    messages.add(id, position);
-  }
+/** The IDs that a gap in the log covers. */
+export interface LoggedGap {
+  readonly origin: string;
+  readonly firstId: number;
+  readonly lastId: number;
 }

@@ -1,4 +1,4 @@
-// Finds one origin's messages in the log. Each message is stored only once, in the log.
+// Finds one origin's messages in a log that has no segments.
 
 import { lowerBound } from '../collections.js';
 
@@ -9,7 +9,7 @@ export class MessageIndex {
   /** Number of evicted pairs at the front of `pairs`. They are removed once they exceed half of the array. */
   private evictedCount = 0;
   /** The highest ID that was ever added, or 0. */
-  lastId = 0;
+  private lastId = 0;
 
   /** Adds a message. IDs arrive out of order if a message replaces a route rumor. */
   add(id: number, position: number): void {
@@ -28,16 +28,6 @@ export class MessageIndex {
   /** Returns the position of the first message whose ID is at least `id`, or undefined if there is none. */
   findFrom(id: number): number | undefined {
     return this.pairs[2 * this.indexFrom(id) + 1];
-  }
-
-  /** The position of the message with the lowest ID, or undefined if the index is empty. */
-  get firstPosition(): number | undefined {
-    return this.pairs[2 * this.evictedCount + 1];
-  }
-
-  /** Returns the positions of the messages whose IDs are at least `id`. */
-  listFrom(id: number): number[] {
-    return this.pairs.slice(2 * this.indexFrom(id)).filter((_, at) => at % 2 === 1);
   }
 
   /** Returns the number of messages whose IDs are at least `id`. */

@@ -10,7 +10,7 @@
 //
 // Invariants:
 // 1. `nextId` never decreases.
-// 2. Every indexed message is in the log, and its ID is from `firstRecentId` up to `nextId`.
+// 2. Every accepted message whose ID is at least `firstRetainedId` is in the log.
 
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -23,15 +23,17 @@ import {
   type Want,
   want,
 } from '../protocol/packet.js';
-import { HeldMessages, type PositionedMessage } from './held-messages.js';
-import type { MessageLog, RumorArchive } from './log.js';
+import type { MessageLog } from './log.js';
+import { NOT_LOGGED, type ReadMode } from './log-segments.js';
 import { MessageIndex } from './message-index.js';
 
 /** The gap-free sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
-  /** The lowest ID that is in the log. Earlier messages have been evicted, but may still be in `held` or `archive`. */
-  firstRecentId = 1;
+  /** The lowest ID that can still be sent to peers. */
+  firstRetainedId = 1;
+  /** The ID after the origin's last message. */
+  nextMessageId = 1;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
@@ -53,9 +55,8 @@ export class Origin {
   sendsPlaceholders = false;
   /** Whether the newest rumor is older than `originExpiry` (see origin-expiry.ts). */
   isSilent = false;
-  /** The evicted messages that no neighbor has yet. The field is only declared, so that it takes no space. */
-  declare private held?: HeldMessages | undefined;
-  private messages = new MessageIndex();
+  /** Undefined if the log has segments, which index the messages. */
+  private messages: MessageIndex | undefined;
   /** The newest rumor, if it is a route rumor with fields that `routeRumor` could not recreate. */
   private lastRoute: RouteRumor | undefined;
   private cachedWant: Want | undefined;
@@ -77,21 +78,9 @@ export class Origin {
     return this.nextId > 1;
   }
 
-  /** Whether the log contains a message of this origin, in memory or on disk. */
+  /** Whether the log contains a message of this origin. */
   get hasMessages(): boolean {
-    return Math.max(this.nextMessageId, this.firstRecentId) > this.firstRetainedId;
-  }
-
-  /** The lowest ID that can still be sent to peers, either from memory or from disk. */
-  get firstRetainedId(): number {
-    const { archive, firstIdInMemory } = this;
-    return archive === undefined || firstIdInMemory === 1
-      ? firstIdInMemory
-      : Math.min(firstIdInMemory, archive.firstId(this.name));
-  }
-
-  private get firstIdInMemory(): number {
-    return this.held?.firstId ?? this.firstRecentId;
+    return this.nextMessageId > this.firstRetainedId;
   }
 
   /** This origin's version vector entry. The same object is returned until `nextId` changes. */
@@ -101,30 +90,17 @@ export class Origin {
     return this.cachedWant;
   }
 
-  /** The ID after the origin's last message. */
-  get nextMessageId(): number {
-    return this.messages.lastId + 1;
-  }
-
-  /** The newest message, or undefined if the log in memory has none. */
-  get lastMessage(): MessageRumor | undefined {
-    return this.findMessage(this.messages.lastId);
-  }
-
   /**
    * Returns the rumor with this ID, or undefined if the rumor has not been received or is no longer retained. A rumor
    * that is only on disk is loaded in the background, and the result is undefined until the load has finished.
    */
-  get(id: number): Rumor | undefined {
-    if (id >= this.firstRecentId) return this.getRecent(id);
-    const next = id >= this.firstIdInMemory ? this.held?.findFrom(id)?.message : this.findArchivedFrom(id);
-    return next === undefined || next.id === id ? next : routeRumor(this.name, id);
-  }
-
-  /** Like `get`, but returns undefined for a rumor that the log has evicted. */
-  getRecent(id: number): Rumor | undefined {
-    if (id >= this.nextId || id < this.firstRecentId) return undefined;
-    return this.findMessage(id) ?? (this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id));
+  get(id: number, mode: ReadMode = 'peer'): Rumor | undefined {
+    if (id >= this.nextId || id < this.firstRetainedId) return undefined;
+    const position = this.locate(id, mode);
+    if (position === undefined) return undefined;
+    if (position < this.log.oldest) return this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id);
+    const entry = this.log.read(position, mode);
+    return entry?.kind === 'gap' ? undefined : (entry?.message as MessageRumor | undefined);
   }
 
   /** Advances past a rumor, whose ID must equal `nextId`. A message must also be passed to `index`. */
@@ -137,7 +113,8 @@ export class Origin {
 
   /** Records where the log stores a message. The message may take the place of a route rumor with the same ID. */
   index(id: number, position: number): void {
-    this.messages.add(id, position);
+    this.nextMessageId = Math.max(this.nextMessageId, id + 1);
+    if (this.log.segments === undefined) (this.messages ??= new MessageIndex()).add(id, position);
   }
 
   /** Returns the end (exclusive) of the IDs from `from` on that can be sent to a peer. It stops at lost messages. */
@@ -149,7 +126,7 @@ export class Origin {
   }
 
   /** Marks all IDs in the given range that have no message as possibly lost. */
-  markLost(from = this.firstRecentId, to = this.nextId): void {
+  markLost(from = this.firstRetainedId, to = this.nextId): void {
     const first = this.firstLost(from, to);
     this.lostRange = first < to ? { from: first, to } : undefined;
   }
@@ -174,7 +151,7 @@ export class Origin {
     if (found.id === from) this.markLost(from + 1, to);
     // Keep treating these IDs as lost. This node sent empty rumors in place of its lost messages, and the peer may only
     // have returned those.
-    if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRecentId, to);
+    if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRetainedId, to);
   }
 
   /**
@@ -183,18 +160,17 @@ export class Origin {
    */
   skipTo(nextId: number): void {
     this.nextId = nextId;
-    this.firstRecentId = nextId;
-    this.archive?.startAt(this.name, nextId);
-    this.messages = new MessageIndex();
+    this.firstRetainedId = nextId;
+    this.nextMessageId = 1;
+    this.messages = undefined;
     this.lastRoute = this.lostRange = undefined;
-    if (this.held !== undefined) this.held = undefined;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
-  restore(messages: MessageIndex, nextHop: Peer | undefined): void {
-    this.messages = messages;
-    this.nextId = Math.max(this.nextId, messages.lastId + 1);
-    this.restoreRoute(nextHop, 2 * messages.lastId);
+  restore(lastId: number, nextHop: Peer | undefined): void {
+    this.nextMessageId = lastId + 1;
+    this.nextId = Math.max(this.nextId, lastId + 1);
+    this.restoreRoute(nextHop, 2 * lastId);
   }
 
   /** Restores the persisted next ID and route. IDs below `nextId` that have no message are route rumors. */
@@ -210,69 +186,44 @@ export class Origin {
   }
 
   /**
-   * Keeps the evicted messages from `firstId` on in memory, and discards the earlier ones. Call this method before
-   * `evictThrough` for each message that the log evicts.
-   */
-  holdFrom(firstId: number, evicted: PositionedMessage): void {
-    // A recovered message follows messages with higher IDs in the log, so it has been evicted together with them.
-    if (evicted.message.id < this.firstRecentId) return;
-    if (evicted.message.id < firstId) return void (this.held = undefined);
-    this.held ??= new HeldMessages(this.firstRecentId);
-    this.held.add(evicted);
-    this.held.discardBelow(firstId);
-  }
-
-  /**
-   * Returns the log position of the first retained message whose ID is at least `id`, or Infinity if there is none.
-   * Returns 0 if that message is only on disk, where its position is not indexed.
+   * Returns the log position of the first retained message whose ID is at least `id`, or Infinity if there is none. If
+   * the index is not in memory, returns an earlier position in the same segment.
    */
   positionFrom(id: number): number {
     const firstId = Math.max(id, this.firstRetainedId);
-    if (firstId < this.firstIdInMemory) return 0;
-    return this.held?.findFrom(firstId)?.position ?? this.messages.findFrom(firstId) ?? Number.POSITIVE_INFINITY;
+    return (
+      this.log.segments?.positionFrom(this.name, firstId) ??
+      this.messages?.findFrom(firstId) ??
+      Number.POSITIVE_INFINITY
+    );
   }
 
   /** Removes all messages up to and including `id` from the index, because the log has evicted them. */
   evictThrough(id: number): void {
-    this.firstRecentId = Math.max(this.firstRecentId, id + 1);
-    if (this.lostRange !== undefined && this.lostRange.from < this.firstRecentId) {
-      this.archive?.startAt(this.name, Math.min(this.firstRecentId, this.lostRange.to));
-      this.markLost(this.firstRecentId, this.lostRange.to);
+    this.firstRetainedId = Math.max(this.firstRetainedId, id + 1);
+    if (this.lostRange !== undefined && this.lostRange.from < this.firstRetainedId) {
+      this.markLost(this.firstRetainedId, this.lostRange.to);
     }
-    this.messages.evictThrough(id);
+    this.messages?.evictThrough(id);
   }
 
-  /** Returns the retained messages whose IDs are at least `id`. */
-  messagesFrom(id: number): readonly MessageRumor[] {
-    return this.messages.listFrom(id).map((position) => this.messageAt(position));
-  }
-
-  /** Returns the number of retained messages whose IDs are at least `id`. Evicted route rumors count too. */
+  /**
+   * Returns the number of retained messages whose IDs are at least `id`. If the index is not in memory, some route rumors
+   * may count too.
+   */
   countMessagesFrom(id: number): number {
-    const evicted = id < this.firstRecentId ? this.firstRecentId - Math.max(id, this.firstRetainedId) : 0;
-    return evicted + this.messages.countFrom(id);
+    const firstId = Math.max(id, this.firstRetainedId);
+    return this.log.segments?.countFrom(this.name, firstId) ?? this.messages?.countFrom(firstId) ?? 0;
   }
 
-  /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */
+  /** Returns false if the ID is known to have no message. Deleted IDs count as having a payload. */
   private hasPayload(id: number): boolean {
-    return id < this.firstRecentId || this.messages.find(id) !== undefined;
+    return id < this.firstRetainedId || this.locate(id, 'cached') !== NOT_LOGGED;
   }
 
-  private get archive(): RumorArchive | undefined {
-    return this.log.durable?.archive;
-  }
-
-  private findArchivedFrom(id: number): Rumor | undefined {
-    return id < this.firstRetainedId ? undefined : this.archive?.findFrom(this.name, id);
-  }
-
-  private findMessage(id: number): MessageRumor | undefined {
-    const position = this.messages.find(id);
-    return position === undefined ? undefined : this.messageAt(position);
-  }
-
-  private messageAt(position: number): MessageRumor {
-    return (this.log.at(position) as { readonly message: MessageRumor }).message;
+  private locate(id: number, mode: ReadMode): number | undefined {
+    const { segments } = this.log;
+    return segments === undefined ? (this.messages?.find(id) ?? NOT_LOGGED) : segments.locate(this.name, id, mode);
   }
 }
 

@@ -32,17 +32,16 @@ import {
 } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { continuesRun, isValidName } from '../protocol/validation.js';
-import type { PositionedMessage } from './held-messages.js';
 import {
   type AppendListener,
   type DataLossScope,
   type DurableLog,
   MessageLog,
+  type RestoredMessages,
   type RestoredOrigin,
   type RestoredState,
 } from './log.js';
 import { type LogEntry, summarize } from './log-entry.js';
-import type { MessageIndex } from './message-index.js';
 import { Origin } from './origin.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
 import { bufferedSize, ReorderBuffer } from './reorder-buffer.js';
@@ -111,8 +110,8 @@ export class RumorStore {
 
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
   restore(restored: RestoredState, durable: DurableLog, gate: AppendListener): void {
-    const { entries, losses } = restored;
-    this.log.restore(entries);
+    const { tail, losses } = restored;
+    this.log.attach(durable, tail, gate);
     if (restored.horizon !== undefined) this.openTombstones().horizon = restored.horizon;
     this.restoreOrigins(restored);
     this.losses = losses;
@@ -122,7 +121,6 @@ export class RumorStore {
     // Before the restart, the node had already published messages with higher IDs than the lost ones.
     if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
-    this.log.attach(durable, gate);
   }
 
   /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
@@ -356,7 +354,7 @@ export class RumorStore {
   listOriginsBeyondLog(): readonly RestoredOrigin[] {
     return this.origins
       .filter(({ name, nextId }) => name !== this.context.origin && nextId > 1)
-      .filter(({ nextId, nextMessageId, firstRecentId }) => nextId > nextMessageId || nextId === firstRecentId)
+      .filter(({ nextId, nextMessageId, firstRetainedId }) => nextId > nextMessageId || nextId === firstRetainedId)
       .map((origin) => this.describe(origin));
   }
 
@@ -404,13 +402,10 @@ export class RumorStore {
     return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id, this.context.now) : undefined;
   }
 
-  /**
-   * Returns a rumor's log entry if it is among the most recent entries of this run. Route rumors have no log entry.
-   * Restored entries are not searched, because decoding them for every acknowledged rumor would slow down a catch-up.
-   */
+  /** Returns a rumor's log entry if it is among the most recent entries. Route rumors have no log entry. */
   recentEntry({ id, origin }: Rumor): LogEntry | undefined {
     const { log } = this;
-    for (let position = log.next - 1; position >= Math.max(log.oldestOfRun, log.next - RECENT_ENTRIES); position--) {
+    for (let position = log.next - 1; position >= Math.max(log.tailStart, log.next - RECENT_ENTRIES); position--) {
       const entry = log.at(position);
       const message = entry.kind === 'gap' ? undefined : entry.message;
       if (message?.kind === 'rumor' && message.id === id && message.origin === origin) return entry;
@@ -424,7 +419,7 @@ export class RumorStore {
   recentOrigins(since: number): ReadonlySet<Origin> {
     const { log } = this;
     const recent = new Set<Origin>();
-    for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - RECENT_ENTRIES); position--) {
+    for (let position = log.next - 1; position >= Math.max(log.tailStart, log.next - RECENT_ENTRIES); position--) {
       const entry = log.at(position);
       if (entry.at < since) break;
       const known = this.find(summarize(entry).origin);
@@ -433,38 +428,35 @@ export class RumorStore {
     return recent;
   }
 
-  /** Evicts a rumor from its origin after the log has evicted it. The listener may hold this node's own rumors. */
-  onEvicted(entry: LogEntry, position: number): void {
-    if (entry.kind === 'gap' || entry.message.kind !== 'rumor') return;
-    const { message } = entry;
-    const origin = this.find(message.origin);
-    // A message without a sender was published by this node, possibly in an earlier epoch.
-    if (origin !== undefined && (origin.name === this.context.origin || entry.receivedFrom === undefined))
-      this.listener.onOwnMessageEvicted(origin, { message, position });
-    origin?.evictThrough(message.id);
+  mustKeep(name: string, id: number): boolean {
+    const origin = this.find(name);
+    // An origin without an introducer belongs to this node.
+    const isOwn = origin !== undefined && (origin.introducedBy === undefined || name === this.context.origin);
+    return isOwn && id >= origin.firstRetainedId && this.listener.pinsOwnMessage(origin, id);
+  }
+
+  onDeleted(name: string, id: number): void {
+    this.find(name)?.evictThrough(id);
   }
 
   /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
-  private restoreOrigins({ nextIds, entries, origins }: RestoredState): void {
+  private restoreOrigins({ nextIds, messages, gaps, origins }: RestoredState): void {
     const nextHops = new Map<string, Peer | undefined>();
     for (const { name, nextId, nextHop, publishedAt, isRemoved } of origins) {
       if (isRemoved)
         this.openTombstones().add(name, {
           nextId,
           publishedAt,
-          logEnd: entries.messagesByOrigin.has(name) ? entries.end : 0,
+          logEnd: messages.has(name) ? this.log.next : 0,
         });
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
-    for (const [name, nextId] of [...nextIds, ...entries.gapEnds]) {
-      if (!isLive(name)) continue;
-      const first = entries.messagesByOrigin.get(name)?.firstPosition;
-      this.restoreOrigin(name, first === undefined ? nextHops.get(name) : this.log.at(first).receivedFrom).skipTo(
-        nextId,
-      );
+    for (const [name, nextId] of [...nextIds, ...gaps.map(({ origin, lastId }) => [origin, lastId + 1] as const)]) {
+      const from = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
+      if (isLive(name)) this.restoreOrigin(name, from).skipTo(nextId);
     }
-    for (const [name, messages] of entries.messagesByOrigin) if (isLive(name)) this.restoreMessages(name, messages);
+    for (const [name, restored] of messages) if (isLive(name)) this.restoreMessages(name, restored);
     for (const { name, nextId, nextHop, publishedAt } of origins) {
       if (!isLive(name)) continue;
       const origin = this.restoreOrigin(name, nextHop);
@@ -473,13 +465,10 @@ export class RumorStore {
     }
   }
 
-  private restoreMessages(name: string, messages: MessageIndex): void {
-    const first = this.log.at(messages.firstPosition as number);
-    const last = this.log.at(messages.find(messages.lastId) as number);
-    const nextHop = nodeNameOf(name) === this.context.name ? undefined : last.receivedFrom;
-    const origin = this.restoreOrigin(name, first.receivedFrom);
-    origin.restore(messages, nextHop);
-    this.policy.recordPublication?.(origin, origin.lastMessage?.cluster?.publishedAt);
+  private restoreMessages(name: string, { lastId, firstSender, lastSender, publishedAt }: RestoredMessages): void {
+    const origin = this.restoreOrigin(name, firstSender);
+    origin.restore(lastId, nodeNameOf(name) === this.context.name ? undefined : lastSender);
+    this.policy.recordPublication?.(origin, publishedAt);
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
@@ -503,7 +492,8 @@ export class RumorStore {
       return origin.name === this.context.origin ? 'recovered' : 'known';
     }
     if (rumor.kind === 'routeRumor') return 'known';
-    const stored = origin.getRecent(rumor.id);
+    // IDs are reused only outside a cluster. There, a load lets the node compare the next copy of the rumor.
+    const stored = origin.get(rumor.id, rumor.cluster === undefined ? 'peer' : 'cached');
     if (stored === undefined || isSameRumor(stored, rumor)) return 'known';
     if (stored.kind === 'rumor') {
       if (this.context.outbox.wants('collision')) this.context.outbox.emit({ kind: 'collision', rumor, from });
@@ -564,17 +554,22 @@ export class RumorStore {
   }
 
   private record(origin: Origin, message: MessageRumor, receivedFrom: Peer | undefined): void {
-    const kind = this.policy.isRetry?.(message) ? 'retry' : 'message';
+    const retries = message.cluster?.requestId ? this.policy.retries : undefined;
+    const requestKey = retries?.keyOf(message);
+    const kind = requestKey !== undefined && retries?.add(requestKey) ? 'retry' : 'message';
     origin.index(message.id, this.log.next);
-    this.log.append({ kind, message, receivedFrom, at: this.context.now });
+    const at = this.context.now;
+    if (requestKey === undefined || this.log.durable === undefined)
+      this.log.append({ kind, message, receivedFrom, at });
+    else this.log.append({ kind, message, receivedFrom, at, requestKey });
   }
 }
 
 export interface OriginListener {
   /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
   onOriginRemoved(origin: Origin): void;
-  /** Called after the log has evicted a message of this node, and before its origin does. */
-  onOwnMessageEvicted(own: Origin, evicted: PositionedMessage): void;
+  /** Returns whether the log must keep a message of this node that it is about to evict. */
+  pinsOwnMessage(own: Origin, id: number): boolean;
 }
 
 /** The part of `Mode` that concerns stored origins. Times are Unix milliseconds. */
@@ -587,8 +582,8 @@ export interface OriginPolicy {
   onOriginRemoved?(origin: Origin): void;
   /** Called with the last rumor of each accepted run, which becomes the newest rumor of its origin. */
   onAccepted?(origin: Origin, rumor: Rumor): void;
-  /** Records a message, and returns whether it repeats an earlier request. */
-  isRetry?(message: MessageRumor): boolean;
+  /** Recognizes the messages that repeat an earlier request. See `RetryFilter`. */
+  readonly retries?: { keyOf(message: MessageRumor): number; add(key: number): boolean };
   /** Records the time of an origin's newest rumor, which was learned without the rumor. */
   recordPublication?(origin: Origin, publishedAt: number | undefined): void;
   /** Returns the time from which an origin ages. */

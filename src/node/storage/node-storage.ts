@@ -11,15 +11,14 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { DurableLog, EntryStore, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
+import type { DurableLog, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
 import { type DurableEntry, type EntrySummary, summarize } from '../../core/rumors/log-entry.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
 import type { SyncMode } from '../sync-mode.js';
-import { LogArchive } from './log/archive.js';
+import type { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk, LogProgress } from './log/log-disk.js';
 import { hasLimit, type LogStore } from './log/log-store.js';
 import { type MetadataRecord, withAcceptance } from './log/records.js';
-import type { StoredEntries } from './log/stored-entries.js';
 import type { PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-host.js';
 
@@ -34,19 +33,9 @@ const PEERS_INTERVAL_MS = 10_000;
  * undetected.
  */
 const PROGRESS_INTERVAL_MS = 100;
-/**
- * Delay between a write and the eviction of the entries that were kept because they were unsaved. Watchers read the
- * newly visible entries in the meantime. The delay is not 0, because the emulator runs watchers only after all events
- * at the current time.
- */
-const TRIM_DELAY_MS = 1;
 
 /** Time after which a pending write counts as a stall of the disk. */
 const STALL_TIMEOUT_MS = 5_000;
-
-/** Size of the archive's cache per message that fits in memory, which gives 16 MiB with the default limits. */
-const ARCHIVE_CACHE_BYTES_PER_MESSAGE = 16;
-const MIN_ARCHIVE_CACHE_BYTES = 1_048_576;
 
 /** Metadata key that stores the origin of this node's last message. Absent if the node was never in a cluster. */
 export const LAST_OWN_ORIGIN_KEY = 'last-own-origin';
@@ -63,7 +52,6 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
   isStalled = false;
-  readonly archive: LogArchive;
   private host: StorageHost | undefined;
   private readonly storedResponses: StoredResponses;
   /** The publish request in progress. Its result is saved together with the next message that this node publishes. */
@@ -88,14 +76,13 @@ export class NodeStorage implements DurableLog, StorageControl {
   private readonly maintenanceTimer: Timer;
   private readonly peersTimer: Timer;
   private readonly progressTimer: Timer;
-  private readonly trimTimer: Timer;
 
   constructor(
     readonly name: string,
     private readonly disk: LogDisk,
     private readonly store: LogStore,
     private readonly peerStore: PeerStore,
-    private readonly entries: StoredEntries,
+    readonly segments: DiskSegments,
     private readonly options: NodeStorageOptions,
     private restored: RestoredState | undefined,
   ) {
@@ -105,13 +92,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.hasRenewed = this.isNewIncarnation;
     store.onFull = () => this.onDiskFull();
     this.storedResponses = new StoredResponses(store.metadata, options.retention.bytes);
-    this.archive = new LogArchive(disk, store, {
-      cacheBytes: Math.max(MIN_ARCHIVE_CACHE_BYTES, options.messages * ARCHIVE_CACHE_BYTES_PER_MESSAGE),
-      after: (ms, act) => clock.after(ms, act),
-      onUnreadable: (message) => options.onUnreadable?.(message),
-    });
-    // Damaged records were removed, and only the messages in memory are checked for the resulting holes.
-    if (restored?.losses === 'all') for (const [origin, id] of restored.nextIds) this.archive.startAt(origin, id);
+    segments.onFailure = (error) => this.fail(error);
     this.announcedEnd = store.end;
     this.nextOwnId = Math.max(store.nextIds.get(name) ?? 1, restored?.nextOwnId ?? 1);
     this.lastOwnOrigin = restored?.lastOwnOrigin ?? name;
@@ -120,7 +101,6 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.maintenanceTimer = new Timer(clock, MAINTENANCE_INTERVAL_MS, () => this.maintain());
     this.peersTimer = new Timer(clock, PEERS_INTERVAL_MS, () => this.recordPeersPeriodically());
     this.progressTimer = new Timer(clock, PROGRESS_INTERVAL_MS, () => this.recordNewProgress());
-    this.trimTimer = new Timer(clock, TRIM_DELAY_MS, () => this.host?.step((node) => node.log.trim()));
   }
 
   get directory(): string {
@@ -165,15 +145,6 @@ export class NodeStorage implements DurableLog, StorageControl {
     return { log: this, restored };
   }
 
-  /**
-   * Frees the restored segments and returns the store for `MessageLog.offloadTo`, which reads entries from the disk.
-   * Call this method before `openLog`.
-   */
-  openEntryStore(): EntryStore {
-    this.entries.readFrom({ disk: this.disk, store: this.store, onFailure: (error) => this.fail(error) });
-    return this.entries;
-  }
-
   /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
   attach(host: StorageHost): void {
     this.host = host;
@@ -191,8 +162,6 @@ export class NodeStorage implements DurableLog, StorageControl {
       : kind === 'gap'
         ? undefined
         : this.renewIncarnationFor(origin);
-    // The archive cannot locate a message that is logged after messages with higher IDs.
-    if (kind === 'rumor' && id < this.store.nextIdOf(origin)) this.archive.startAt(origin, id + 1);
     if (origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
     this.store.append(withAcceptance(entry, receivedFrom, this.options.clock.toWall(entry.at)), metadata);
@@ -285,12 +254,10 @@ export class NodeStorage implements DurableLog, StorageControl {
    * run a step.
    */
   async close(): Promise<void> {
-    this.archive.close();
-    this.entries.close();
+    this.segments.cache.close();
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();
-    this.trimTimer.dispose();
     this.flush();
     this.syncTimer.dispose();
     this.maintenanceTimer.dispose();
@@ -306,7 +273,6 @@ export class NodeStorage implements DurableLog, StorageControl {
   private maintain(): void {
     this.store.maintain(() => {
       if (this.store.failure !== undefined) return this.fail(this.store.failure);
-      this.archive.refresh();
       this.watchForStall();
       this.scheduleMaintenance();
     });
@@ -377,10 +343,9 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.store.whenSaved((error) => {
       if (error !== undefined) return this.fail(error);
       this.savedProgress = progress;
-      this.archive.refresh();
       if (!this.progressTimer.isRunning) this.recordNewProgress();
       this.host?.onSaved();
-      if (this.host?.query((node) => node.log.isOverLimit)) this.trimTimer.restart();
+      this.host?.query((node) => node.log.trim());
     });
   }
 
@@ -468,13 +433,6 @@ class Timer {
       this.stop = undefined;
       this.callback();
     });
-  }
-
-  /** Starts the timer, and discards its earlier deadline if it is running. */
-  restart(): void {
-    this.stop?.();
-    this.stop = undefined;
-    this.start();
   }
 
   dispose(): void {

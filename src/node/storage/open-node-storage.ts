@@ -1,19 +1,18 @@
-// Restores a node's state from its on-disk log at startup. A message is only indexed, and is decoded when a peer or a
-// client requests it. This saves startup time and memory.
+// Restores a node's state from its on-disk log at startup, from the metadata and the summaries of the segments.
 
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { type DataLossScope, RestoredEntries, type RestoredOrigin } from '../../core/rumors/log.js';
+import { type DataLossScope, type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
+import { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
-import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
-import type { MessageRecord } from './log/records.js';
-import { StoredEntries } from './log/stored-entries.js';
+import { DAMAGE_SKIPPED_REASON } from './log/read-log.js';
 import { LAST_OWN_ORIGIN_KEY, NodeStorage } from './node-storage.js';
 import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
-import type { NodeStorageOptions, StorageClock } from './storage-host.js';
+import type { NodeStorageOptions } from './storage-host.js';
 
 const NAME_KEY = 'name';
+const REQUEST_SEED_KEY = 'request-seed';
 const CLUSTER_KEY = 'cluster';
 
 /**
@@ -24,9 +23,8 @@ const CLUSTER_KEY = 'cluster';
  *   cluster.
  */
 export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): NodeStorage {
-  const { clock, peerOf } = options;
-  const restorer = new LogRestorer(peerOf, clock);
-  const store = openStore(disk, options, restorer);
+  const { peerOf } = options;
+  const store = openStore(disk, options);
   checkOrStoreCluster(store, options);
   const name = loadOrStoreName(store, options);
   const { dataLossReason } = store;
@@ -40,18 +38,23 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   // Record that messages were lost, so that the node keeps requesting them after another restart.
   store.setMetadata(DATA_LOSS_SCOPE_KEY, losses);
   const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
-  const { entries } = restorer;
-  // The first segment that was read may list origins that have been forgotten since.
+  const segments = new DiskSegments(disk, store, options);
+  const { tail, requestKeys } = segments.readRecent();
+  const messages = describeMessages(store, peerOf);
+  // The oldest segment may list origins that have been forgotten since.
   const current = store.nextIds;
-  const nextIds = new Map(
-    [...restorer.nextIds].filter(([origin]) => current.has(origin) || entries.messagesByOrigin.has(origin)),
-  );
+  const nextIds = new Map([...store.firstIds].filter(([origin]) => current.has(origin) || messages.has(origin)));
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
-  for (const [origin, nextId] of restorer.routeIds)
-    if (current.has(origin)) origins.push({ name: origin, nextId, nextHop: undefined });
-  const storage = new NodeStorage(name, disk, store, peerStore, restorer.stored, options, {
+  // Route rumors use IDs, but are not entries of the log.
+  for (const [origin, nextId] of current)
+    if (nextId > Math.max((messages.get(origin)?.lastId ?? 0) + 1, nextIds.get(origin) ?? 1))
+      origins.push({ name: origin, nextId, nextHop: undefined });
+  const storage = new NodeStorage(name, disk, store, peerStore, segments, options, {
     nextIds,
-    entries,
+    tail,
+    messages,
+    gaps: store.catalog.segments.flatMap(({ gaps }) => gaps),
+    requests: { seed: loadOrStoreRequestSeed(store, options), keys: requestKeys },
     origins,
     peers: peerStore.peersOf('discovered').map(peerOf),
     horizon: peerStore.horizon,
@@ -69,10 +72,14 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
  * Opens the log store. Error messages include the data directory, so that the user can tell which node of a network
  * failed.
  */
-function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader): LogStore {
-  const { clock, directory, messages } = options;
+function openStore(disk: LogDisk, options: NodeStorageOptions): LogStore {
+  const { clock, directory } = options;
   try {
-    return openLogStore(disk, { ...options, now: () => clock.toWall(clock.now()) }, reader, messages);
+    return openLogStore(disk, {
+      ...options,
+      now: () => clock.toWall(clock.now()),
+      after: (ms, act) => clock.after(ms, act),
+    });
   } catch (error) {
     throw error instanceof PeersterError
       ? new PeersterError(error.code, `cannot open the log in ${directory}: ${error.message}`, error.metadata)
@@ -114,29 +121,22 @@ function loadOrStoreName(store: LogStore, { name, defaultName, directory }: Node
   return name ?? defaultName;
 }
 
-/** Indexes the messages of a log while it is read. */
-export class LogRestorer implements LogReader {
-  readonly stored: StoredEntries;
-  entries: RestoredEntries;
-  nextIds: ReadonlyMap<string, number> = new Map();
-  /**
-   * The ID after each origin's last route rumor. Route rumors are tracked separately because they are not log entries.
-   */
-  readonly routeIds = new Map<string, number>();
+/** Returns the secret seed of the request keys in the log. */
+function loadOrStoreRequestSeed(store: LogStore, options: NodeStorageOptions): number {
+  if (!store.metadata.has(REQUEST_SEED_KEY)) store.setMetadata(REQUEST_SEED_KEY, String(options.random()));
+  return Number(store.metadata.get(REQUEST_SEED_KEY));
+}
 
-  constructor(peerOf: (address: string) => Peer, clock: Pick<StorageClock, 'fromWall'>) {
-    this.stored = new StoredEntries(peerOf, clock);
-    this.entries = new RestoredEntries(0, this.stored);
-  }
-
-  onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
-    this.entries = new RestoredEntries(position, this.stored);
-    this.nextIds = nextIds;
-  }
-
-  onMessage(record: MessageRecord, position: number | undefined): void {
-    if (position === undefined) return void this.routeIds.set(record.origin, record.id + 1);
-    this.stored.restore(position, record);
-    this.entries.add(record);
-  }
+function describeMessages({ catalog }: LogStore, peerOf: (address: string) => Peer): Map<string, RestoredMessages> {
+  const toPeer = (address: string | undefined): Peer | undefined =>
+    address === undefined ? undefined : peerOf(address);
+  const messages = new Map<string, RestoredMessages>();
+  for (const { extents } of catalog.segments)
+    for (const { origin, firstSender } of extents) {
+      if (messages.has(origin)) continue;
+      const all = catalog.listExtents(origin, 0, Number.POSITIVE_INFINITY);
+      const { lastId, lastSender, publishedAt } = all.reduce((a, b) => (b.lastId >= a.lastId ? b : a));
+      messages.set(origin, { lastId, firstSender: toPeer(firstSender), lastSender: toPeer(lastSender), publishedAt });
+    }
+  return messages;
 }

@@ -3,6 +3,7 @@
 import type { Node } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
+import type { MemoryLimits } from '../../core/protocol/memory-limits.js';
 import type { LogStoreOptions } from './log/log-store.js';
 
 /** The operations that `NodeStorage` calls on the host of its node. */
@@ -41,8 +42,8 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly defaultName: string;
   /** Name of the node's cluster, if any. It must match the cluster in which the log was created. */
   readonly cluster?: string | undefined;
-  /** Number of recent messages to load into memory. Older messages are read from disk when peers need them. */
-  readonly messages: number;
+  /** The limits from which the size of the log's cache is derived. */
+  readonly limits: Pick<MemoryLimits, 'logEntries' | 'logBytes'>;
   /** Path of the data directory, used only for display. */
   readonly directory: string;
   readonly clock: StorageClock;

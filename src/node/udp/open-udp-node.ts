@@ -343,7 +343,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
     const storage = openNodeStorage(logDisk, {
       ...options,
       directory,
-      messages: memoryLimits(memory, options.settings).logEntries,
+      limits: memoryLimits(memory, options.settings),
       clock: SYSTEM_CLOCK,
       random: () => randomInt(2 ** 32),
       newIncarnation: randomUUID,

@@ -24,7 +24,6 @@ import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { validateClusterKeys } from '../../wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../wire/endpoint.js';
-import { PackedEntries } from '../../wire/packed-entries.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
 import { NODE_CIPHER_SUITE } from '../cipher-suite.js';
 import type { ClusterKeyFile } from '../cluster-key-file.js';
@@ -38,6 +37,7 @@ import type { DiagnosticReporter } from '../logging/logger.js';
 import { StallLogger } from '../logging/stall-logger.js';
 import type { StoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
+import { MemorySegments } from '../storage/log/memory-segments.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
 import { watchAddress } from './address-monitor.js';
@@ -102,9 +102,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       (act) => this.command(({ files }) => act(files)),
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
-    const entryStore = parts.storage?.openEntryStore() ?? new PackedEntries();
     this.endpoint = this.makeEndpoint();
-    this.node.log.offloadTo(entryStore);
     this.stallLogger = new StallLogger((now) => this.node.listStalls(now), parts.report);
     this.onEvent(
       new Set(['dropped']),
@@ -402,7 +400,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       settings,
       simple: strategy.isSimple === true,
       memory,
-      ...(storage === undefined ? {} : { storage: storage.openLog() }),
+      ...(storage === undefined ? { segments: new MemorySegments() } : { storage: storage.openLog() }),
       strategy,
       peers,
       fileHost: () => this.fileStore,

@@ -2,6 +2,12 @@ import { type DefinedFieldValues, defaultFieldValues, type FieldDefinitions } fr
 
 export const DISK_FIELDS = {
   syncLatency: { unit: 'durations', description: 'Duration of a disk sync.', default: { min: 1, max: 1 } },
+  readLatency: {
+    unit: 'duration',
+    description:
+      'Duration of a read that misses the cache of the log. If it is not 0, clients that read old messages can change a run.',
+    default: 0,
+  },
   powerLoss: {
     unit: 'fraction',
     description: 'Probability that a crash is a power failure, which loses some or all unsynced data.',

@@ -1,7 +1,7 @@
 // Tests the cost of serving a peer from a restored log.
 
 import { expect, test, vi } from 'vitest';
-import { StoredEntries } from '../../../src/node/storage/log/stored-entries.js';
+import { DiskSegments } from '../../../src/node/storage/log/disk-segments.js';
 import { peer, vector } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
@@ -13,7 +13,7 @@ test('a restarted node decodes each message only a few times while a peer catche
   first.node.publish(...Array.from({ length: count }, (_, index) => `message ${index}`));
   first.close();
   const { node } = new StorageHarness(disk, { seed: 2, settings: { antiEntropy: 1_000 } });
-  const read = vi.spyOn(StoredEntries.prototype, 'read');
+  const read = vi.spyOn(DiskSegments.prototype, 'read');
   let nextId = 1;
   for (let round = 0; round < count && nextId <= count; round++) {
     node.receive(peer(1), vector('Ann', nextId)).wait(10);

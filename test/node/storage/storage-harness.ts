@@ -1,6 +1,7 @@
 // A harness for testing a node's storage on an in-memory disk.
 
 import type { Peer } from '../../../src/core/protocol/context.js';
+import { memoryLimits } from '../../../src/core/protocol/memory-limits.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
@@ -17,8 +18,6 @@ interface StorageHarnessOptions {
   /** Memory budget of the node, in bytes. */
   readonly memory?: number;
   readonly settings?: Partial<Settings>;
-  /** Number of recent messages to load into memory. */
-  readonly messages?: number;
   readonly sync?: SyncMode;
   readonly retentionBytes?: number;
 }
@@ -37,16 +36,7 @@ export class StorageHarness {
 
   constructor(
     private readonly disk: TestLogDisk,
-    {
-      seed,
-      cluster,
-      epoch,
-      memory,
-      settings,
-      messages = 1_000_000,
-      sync = 'always',
-      retentionBytes = 60_000,
-    }: StorageHarnessOptions,
+    { seed, cluster, epoch, memory, settings, sync = 'always', retentionBytes = 60_000 }: StorageHarnessOptions,
   ) {
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
@@ -56,7 +46,7 @@ export class StorageHarness {
       directory: 'ann-data',
       sync,
       retention: { bytes: retentionBytes },
-      messages,
+      limits: memoryLimits(memory, settings),
       clock: {
         toWall: (at) => at,
         fromWall: (wall) => wall,
@@ -72,7 +62,6 @@ export class StorageHarness {
       onStall: (message) => void this.stalls.push(message),
       onUnreadable: (message) => void this.unreadable.push(message),
     });
-    const entryStore = this.storage.openEntryStore();
     this.node = new NodeHarness({
       name: 'Ann',
       cluster,
@@ -81,7 +70,6 @@ export class StorageHarness {
       memory,
       settings: { ...settings },
     });
-    this.node.node.log.offloadTo(entryStore);
     this.storage.attach({
       step: (act) => act(this.node.node),
       query: (read) => read(this.node.node),
@@ -113,6 +101,10 @@ export class StorageHarness {
   close(): void {
     void this.storage.close();
     this.disk.run();
+  }
+
+  firstRetainedId(origin: string): number {
+    return this.node.node['parts'].rumors.find(origin)?.firstRetainedId ?? 1;
   }
 
   /** The messages that are visible to readers, by position. */

@@ -18,7 +18,7 @@ const MESSAGES_PER_WRITE = 500;
 /** Writes a log of `count` messages, which the origins have published in turn. */
 export async function generateLog(directory: string, count: number): Promise<void> {
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => randomInt(2 ** 32) } as const;
-  const store = openLogStore(openLogDirectory(directory), options, { onStart() {}, onMessage() {} });
+  const store = openLogStore(openLogDirectory(directory), options);
   for (let index = 0; index < count; index++) {
     const [name, id, at] = [`writer-${index % ORIGINS}`, Math.floor(index / ORIGINS) + 1, PUBLISHED_AT + index];
     const cluster = { publishedAt: at, requestId: '', requestIndex: 0, previous: undefined };

@@ -105,6 +105,8 @@ class LogCopy implements LogReader {
     const contents = {
       state,
       segments: [],
+      summaries: [],
+      firstIds: state.nextIds,
       last: undefined,
       syncedPosition: 0,
       trailingBytes: 0,

@@ -16,15 +16,17 @@ import {
   renameSync,
   rmSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readProcFile } from '../../proc-file.js';
 import { OpenFile, syncDirectory } from '../blobs/open-file.js';
 import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import type { DiskCallback, LogDisk, LogFile, LogProgress } from './log-disk.js';
+import type { DiskCallback, IndexFiles, LogDisk, LogFile, LogProgress, ReadableFile } from './log-disk.js';
 import { ReserveFile } from './reserve-file.js';
+import { indexName, listSegments } from './segment.js';
 
 /**
  * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
@@ -41,7 +43,7 @@ const UNCOMMITTED_SUFFIX = '.new';
 
 /**
  * Opens the log directory for writing. Completes or rolls back an interrupted replacement, and deletes uncommitted
- * segment files. The caller must hold the lock on the data directory.
+ * files and the indexes of deleted segments. The caller must hold the lock on the data directory.
  */
 export function openLogDirectory(dataDirectory: string): DirectoryDisk {
   if (!existsSync(logDirectory(dataDirectory)) && existsSync(logDirectory(dataDirectory, 'written')))
@@ -49,8 +51,12 @@ export function openLogDirectory(dataDirectory: string): DirectoryDisk {
   for (const which of ['written', 'old'] as const)
     rmSync(logDirectory(dataDirectory, which), { recursive: true, force: true });
   const disk = new DirectoryDisk(logDirectory(dataDirectory));
-  for (const name of disk.list())
-    if (name.endsWith(UNCOMMITTED_SUFFIX)) rmSync(join(logDirectory(dataDirectory), name));
+  const [oldest = Number.POSITIVE_INFINITY] = listSegments(disk);
+  for (const name of disk.list()) {
+    const number = Number.parseInt(name, 10);
+    if (name.endsWith(UNCOMMITTED_SUFFIX) || (number < oldest && name === indexName(number)))
+      rmSync(join(logDirectory(dataDirectory), name));
+  }
   return disk;
 }
 
@@ -94,6 +100,7 @@ export class DirectoryDisk implements LogDisk {
    * data.
    */
   readonly progress: LogProgress | undefined;
+  readonly indexes: IndexFiles;
   private progressWrite = Promise.resolve();
   private readonly reserveFile: ReserveFile;
 
@@ -103,6 +110,7 @@ export class DirectoryDisk implements LogDisk {
     private readonly options: { readonly isReadOnly: boolean } = { isReadOnly: false },
   ) {
     this.reserveFile = new ReserveFile(join(directory, '..', 'log.reserve'));
+    this.indexes = new DirectoryIndexFiles(directory);
     this.progress = readProgress(listDirectory(join(directory, '..', PROGRESS_DIRECTORY)));
   }
 
@@ -165,6 +173,57 @@ export class DirectoryDisk implements LogDisk {
   private openFile(name: string, flags: number, suffix = ''): LogFile {
     const path = join(this.directory, name);
     return new DirectoryFile(path, openSync(path + suffix, flags, 0o600), (ms) => this.onSync(ms));
+  }
+}
+
+class DirectoryIndexFiles implements IndexFiles {
+  constructor(private readonly directory: string) {}
+
+  open(number: number): ReadableFile {
+    const path = this.pathOf(number);
+    return new DirectoryFile(path, openSync(path, constants.O_RDONLY), () => {});
+  }
+
+  write(number: number, at: number, bytes: Uint8Array, onDone: DiskCallback): void {
+    const path = this.pathOf(number);
+    settle(at === 0 ? replaceIndex(path, bytes) : extendIndex(path, at, bytes), onDone);
+  }
+
+  writeNow(number: number, bytes: Uint8Array): void {
+    try {
+      writeFileSync(this.pathOf(number), bytes, { mode: 0o600 });
+    } catch {
+      // The index is rebuilt again when it is needed.
+    }
+  }
+
+  remove(number: number, onDone: DiskCallback): void {
+    settle(rm(this.pathOf(number), { force: true }), onDone);
+  }
+
+  private pathOf(number: number): string {
+    return join(this.directory, indexName(number));
+  }
+}
+
+async function replaceIndex(path: string, bytes: Uint8Array): Promise<void> {
+  const temporary = path + UNCOMMITTED_SUFFIX;
+  try {
+    await writeFile(temporary, bytes, { mode: 0o600 });
+    await rename(temporary, path);
+  } catch (error) {
+    await rm(temporary, { force: true });
+    throw error;
+  }
+}
+
+async function extendIndex(path: string, at: number, bytes: Uint8Array): Promise<void> {
+  const file = await open(path, 'r+');
+  try {
+    const { bytesWritten } = await file.write(bytes, 0, bytes.length, at);
+    if (bytesWritten < bytes.length) throw new Error(`incomplete write to ${path}`);
+  } finally {
+    await file.close();
   }
 }
 

@@ -13,6 +13,9 @@ export interface LogDisk {
   readonly bootId: string;
   /** Whether all data that is readable when the log opens is guaranteed to survive a power failure. */
   readonly isSyncedAtOpen?: boolean;
+  /** Set if the disk is in memory. With `instant`, the log reads synchronously, so its cache cannot affect a run. */
+  readonly emulatedReads?: 'instant' | 'delayed' | undefined;
+  readonly indexes: IndexFiles;
   /** Returns the names of the files. A new file is listed under its name only after it is committed. */
   list(): readonly string[];
   open(name: string): LogFile;
@@ -44,6 +47,19 @@ export interface LogDisk {
    */
   reserve?(bytes: number, onDone: () => void): void;
 }
+
+/** The index files of a log, by segment number. They are never synced, so a crash can leave any contents. */
+export interface IndexFiles {
+  /** Throws if the file does not exist. */
+  open(number: number): ReadableFile;
+  /** Appends `bytes` at offset `at`. A write at offset 0 creates or replaces the file. */
+  write(number: number, at: number, bytes: Uint8Array, onDone: DiskCallback): void;
+  /** Synchronously creates or replaces a file, at startup. Errors are ignored. */
+  writeNow(number: number, bytes: Uint8Array): void;
+  remove(number: number, onDone: DiskCallback): void;
+}
+
+export type ReadableFile = Pick<LogFile, 'size' | 'read' | 'readInBackground' | 'close'>;
 
 /** A high-water mark of a log. */
 export interface LogProgress {

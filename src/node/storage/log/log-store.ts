@@ -17,15 +17,17 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import type { SyncMode } from '../../sync-mode.js';
 import { isDiskFullError, isTemporaryError } from '../disk-full.js';
+import { Catalog, toIndexRow } from './catalog.js';
+import { StoredSegment } from './index-file.js';
+import { IndexWriter, type Scheduler } from './index-writer.js';
 import type { LogDisk, LogFile } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,
   DATA_LOSS_STATE_PREFIX,
   FORGOTTEN_ID,
   type LogContents,
-  type LogReader,
   type LogState,
-  readLog,
+  recoverLog,
   type SegmentInfo,
   SHUTDOWN_STATE_KEY,
 } from './read-log.js';
@@ -56,6 +58,8 @@ export interface LogStoreOptions {
    * crafting message text that recovery would mistake for a log record.
    */
   random(): number;
+  /** Lets the store combine small writes to an index file. */
+  readonly after?: Scheduler | undefined;
 }
 
 const NO_METADATA: readonly MetadataRecord[] = [];
@@ -83,10 +87,13 @@ export class LogStore {
   full: PeersterError | undefined;
   /** Called each time that a write fails because the disk is full. */
   onFull: () => void = () => {};
-  /** Called with the file offset and the segment's salt of each appended record that has a position. */
-  onAppended: ((position: number, offset: number, salt: number) => void) | undefined;
-  /** Called before retention deletes a segment, with the position after the segment's last message. */
-  onRemoving: (segment: SegmentInfo, endPosition: number) => void = () => {};
+  /** The summaries of the retained segments, which include the buffered messages. */
+  readonly catalog = new Catalog<StoredSegment>();
+  readonly indexWriter: IndexWriter;
+  /** Each origin's next ID at the start of the log, when the log was opened. */
+  readonly firstIds: ReadonlyMap<string, number>;
+  /** Called after retention has removed a segment from the catalog. */
+  onRemoved: (segment: StoredSegment) => void = () => {};
   /** Returns the position from which retention must keep all messages, because no neighbor has some of them. */
   getFirstKeptPosition: () => number = () => Number.POSITIVE_INFINITY;
   /**
@@ -94,6 +101,8 @@ export class LogStore {
    * messages.
    */
   savedEnd = 0;
+  /** Position below which all messages can be read from the segments. It can exceed `savedEnd` after a crash. */
+  readableEnd: number;
   private readonly state: LogState;
   private readonly segments: SegmentList;
   /** Groups that are waiting to be written, in order. The first group may be in flight. */
@@ -119,6 +128,11 @@ export class LogStore {
     contents: LogContents,
   ) {
     this.state = contents.state;
+    this.readableEnd = contents.state.position;
+    this.firstIds = contents.firstIds;
+    this.indexWriter = new IndexWriter(disk.indexes, disk.emulatedReads === undefined ? options.after : undefined);
+    for (const summary of contents.summaries) this.catalog.push(summary);
+    if (this.catalog.newest !== undefined) this.indexWriter.begin(this.catalog.newest);
     this.segments = new SegmentList(disk, options.retention, contents);
     this.dataLossReason = contents.dataLossReason;
     // The node cannot start before it has saved a new incarnation.
@@ -142,11 +156,6 @@ export class LogStore {
     return this.state.nextIdOf(origin);
   }
 
-  /** The retained segments that can be read, oldest first. Each `end` covers only saved records. */
-  get savedSegments(): readonly SegmentInfo[] {
-    return this.segments.saved;
-  }
-
   /** The position that the next message will have. */
   get end(): number {
     return this.state.position;
@@ -164,11 +173,16 @@ export class LogStore {
    */
   append(message: StoredEntry, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
     const group = this.nextGroup();
-    const offset = group?.add(RecordKind.message, encodeMessage(message, metadata));
-    if (group !== undefined && message.kind !== 'route')
-      this.onAppended?.(this.state.position, offset as number, group.segment.salt);
+    const summary = summarize(message);
+    const body = encodeMessage(message, metadata);
+    const offset = group?.add(RecordKind.message, body) ?? 0;
+    const { newest } = this.catalog;
+    if (message.kind !== 'route' && newest !== undefined) {
+      this.catalog.add(summary, toIndexRow(summary, offset, RECORD_FRAME_BYTES + body.length), message.receivedFrom);
+      newest.lastAt = Math.max(newest.lastAt, message.at);
+    }
     for (const record of metadata) this.state.setMetadata(record);
-    return this.state.add(summarize(message));
+    return this.state.add(summary);
   }
 
   /** Sets the value of a metadata key, or deletes the key if `value` is undefined. */
@@ -260,7 +274,8 @@ export class LogStore {
   close(onClosed: SaveCallback, dataLossReason?: string): void {
     const finish: SaveCallback = (error) => {
       while (this.groups.length > 0) this.dropFirst();
-      this.segments.close(() => onClosed(error));
+      this.indexWriter.onSaved(this.savedEnd);
+      this.indexWriter.close(() => this.segments.close(() => onClosed(error)));
     };
     if (this.openGroup === undefined) return finish(this.failure);
     this.isClosing = true;
@@ -297,7 +312,11 @@ export class LogStore {
    */
   private nextGroup(): RecordGroup | undefined {
     const { openGroup, segments } = this;
-    if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.end, this.options.now))
+    if (
+      openGroup === undefined ||
+      this.catalog.newest?.isFull === true ||
+      segments.isFull(openGroup.end, this.snapshotBytes, this.end, this.options.now)
+    )
       this.beginSegment();
     return this.failure === undefined ? this.openGroup : undefined;
   }
@@ -334,7 +353,7 @@ export class LogStore {
       const file = this.disk.create(segmentName(number));
       const group = new RecordGroup({ number, file, salt }, 0, header);
       const { identity } = file;
-      writeSnapshot(group, this.state, {
+      const start = writeSnapshot(group, this.state, {
         previous: last?.segment.number ?? 0,
         previousEnd: last?.end ?? 0,
         at,
@@ -342,6 +361,9 @@ export class LogStore {
       });
       group.waiters.push(...this.earlyWaiters.splice(0));
       this.segments.add({ number, position: this.state.position, at }, last?.end ?? 0);
+      const summary = new StoredSegment(number, salt, start);
+      this.catalog.push(summary);
+      this.indexWriter.begin(summary);
       this.snapshotBytes = group.size;
       this.open(group);
       // The previous segment can be deleted once this group is saved, so the group must fit into the reserved space.
@@ -376,12 +398,13 @@ export class LogStore {
     this.isWriting = false;
     this.full = undefined;
     this.isSynced = isSynced;
-    this.savedEnd = group.endPosition;
+    this.savedEnd = this.readableEnd = group.endPosition;
     this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
     this.removeOld();
     for (const { onSaved } of group.waiters) onSaved(undefined);
     this.flush();
+    this.indexWriter.onSaved(this.savedEnd);
   }
 
   private dropFirst(): void {
@@ -428,11 +451,10 @@ export class LogStore {
 /**
  * Opens the log on a disk, or starts a new log if there is none.
  *
- * @param messages Minimum number of recent messages to pass to `reader`. Defaults to all messages.
  * @throws DISK_FAILED if saved data is damaged or missing.
  */
-export function openLogStore(disk: LogDisk, options: LogStoreOptions, reader: LogReader, messages?: number): LogStore {
-  return new LogStore(disk, options, readLog(disk, reader, messages));
+export function openLogStore(disk: LogDisk, options: LogStoreOptions): LogStore {
+  return new LogStore(disk, options, recoverLog(disk));
 }
 
 type SaveCallback = (error: PeersterError | undefined) => void;
@@ -528,14 +550,13 @@ const EMPTY = new Uint8Array(0);
 function writeSnapshot(
   group: RecordGroup,
   { position, nextIds, metadata }: LogState,
-  start: Omit<SegmentStart, 'position' | 'snapshotRecords'>,
-): void {
-  group.add(
-    RecordKind.start,
-    encodeSegmentStart({ ...start, position, snapshotRecords: nextIds.size + metadata.size }),
-  );
+  link: Omit<SegmentStart, 'position' | 'snapshotRecords'>,
+): SegmentStart {
+  const start = { ...link, position, snapshotRecords: nextIds.size + metadata.size };
+  group.add(RecordKind.start, encodeSegmentStart(start));
   for (const [origin, nextId] of nextIds) group.add(RecordKind.nextId, encodeNextId(origin, nextId));
   for (const [key, value] of metadata) group.add(RecordKind.metadata, encodeMetadata({ key, value }));
+  return start;
 }
 
 /**
@@ -599,13 +620,6 @@ class SegmentList {
     this.updateCompletableBytes();
   }
 
-  get saved(): readonly SegmentInfo[] {
-    const { number, end } = this.lastSaved;
-    return this.segments
-      .filter((each) => each.number <= number)
-      .map((each) => (each.number === number ? { ...each, end } : each));
-  }
-
   /** Total size of all segments except the newest. */
   get finishedBytes(): number {
     return this.segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
@@ -640,16 +654,23 @@ class SegmentList {
    * @param newestBytes Size of the newest segment.
    * @returns Whether the oldest segment remains only because the start of the next segment is not saved yet.
    */
-  removeOld(newestBytes: number, now: number, store: Pick<LogStore, 'getFirstKeptPosition' | 'onRemoving'>): boolean {
+  removeOld(
+    newestBytes: number,
+    now: number,
+    store: Pick<LogStore, 'getFirstKeptPosition' | 'catalog' | 'indexWriter' | 'onRemoved'>,
+  ): boolean {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     let isWaiting = false;
     for (let next = this.segments[1]; next !== undefined; next = this.segments[1]) {
-      if (this.finishedBytes + newestBytes <= bytes && now - next.at <= age) break;
+      const lastAt = Math.min(next.at, store.catalog.segments[0]?.lastAt ?? next.at);
+      if (this.finishedBytes + newestBytes <= bytes && now - lastAt <= age) break;
       isWaiting = next.number > this.lastSaved.number;
       if (isWaiting) break;
       if (store.getFirstKeptPosition() < next.position) break;
-      store.onRemoving(this.segments[0] as SegmentInfo, next.position);
       this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
+      const removed = store.catalog.shift();
+      store.indexWriter.remove(removed);
+      store.onRemoved(removed);
     }
     this.updateCompletableBytes();
     this.removeNext();

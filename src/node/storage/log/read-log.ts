@@ -1,12 +1,15 @@
 // Reads the on-disk log at startup (crash recovery), and salvages the intact records of a damaged log.
 //
-// Recovery restores the messages, the metadata and the used rumor IDs without modifying the log. It has three outcomes:
+// Recovery restores the messages, the metadata and the used rumor IDs without modifying the segments. It reads the
+// summaries of the sealed segments and the records of the newest segment, and has three outcomes:
 // - The log is complete, apart from an interrupted final write that was never reported as saved.
 // - Saved messages may be missing, for example because the log is a restored backup. `dataLossReason` is then set.
 // - Synced data is damaged or missing. Reading then throws DISK_FAILED.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EntrySummary } from '../../../core/rumors/log-entry.js';
+import { toIndexRow } from './catalog.js';
+import { encodeIndex, readSummary, StoredSegment } from './index-file.js';
 import type { LogDisk } from './log-disk.js';
 import {
   MessageRecord,
@@ -17,6 +20,7 @@ import {
   type SegmentStart,
 } from './records.js';
 import { listSegments, RECOVERY_ADVICE, Segment, segmentName } from './segment.js';
+import type { SegmentIndex } from './segment-index.js';
 
 /** Receives the contents of a log while the log is being read. */
 export interface LogReader extends MessageReader {
@@ -46,6 +50,10 @@ export interface LogContents {
   readonly state: LogState;
   /** The segments of the log, oldest first. */
   readonly segments: readonly SegmentInfo[];
+  /** The summary of each segment. Only `recoverLog` returns them. */
+  readonly summaries: readonly StoredSegment[];
+  /** Each origin's next ID at the start of the oldest segment. */
+  readonly firstIds: ReadonlyMap<string, number>;
   /** The newest segment, positioned after its last valid record. Undefined if no log exists yet. */
   readonly last: Segment | undefined;
   /** Position below which messages are known to be on disk, and not only in the page cache. */
@@ -68,50 +76,66 @@ export const CLEAN_SHUTDOWN_STATE = 'closed';
 export const DATA_LOSS_STATE_PREFIX = 'doubt ';
 
 /**
- * Reads a log without modifying it.
+ * Reads all records of a log without modifying it.
  *
- * @param messages Minimum number of recent messages to read. Older segments are skipped.
  * @throws DISK_FAILED if saved data is damaged or missing.
  */
-export function readLog(disk: LogDisk, reader: LogReader, messages = Number.POSITIVE_INFINITY): LogContents {
-  const steps = readLogInSteps(disk, reader, messages);
+export function readLog(disk: LogDisk, reader: LogReader): LogContents {
+  return runSteps(new LogRecovery(disk, reader).read());
+}
+
+/**
+ * Reads what a node needs to continue a log, and rebuilds the index files that have no valid summary.
+ *
+ * @throws DISK_FAILED if saved data is damaged or missing.
+ */
+export function recoverLog(disk: LogDisk): LogContents {
+  return runSteps(new LogRecovery(disk, undefined).read());
+}
+
+function runSteps(steps: Generator<void, LogContents>): LogContents {
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 
-/** Reads a log like `readLog`, but yields after each segment. */
-function readLogInSteps(disk: LogDisk, reader: LogReader, messages: number): Generator<void, LogContents> {
-  return new LogRecovery(disk, reader).read(messages);
+/** A segment that was found by following the `previous` links back from the newest segment. */
+interface ChainedSegment extends SegmentStart, SegmentInfo {
+  readonly salt: number;
+  /** Position at which the next segment starts. Undefined for the newest segment. */
+  readonly endPosition?: number;
 }
 
-/** A segment that was found by following the `previous` links back from the newest segment. */
-interface ChainedSegment extends SegmentStart, SegmentInfo {}
-
 class LogRecovery {
-  private readonly state = new LogState();
+  private state = new LogState();
+  private readonly summaries: StoredSegment[] = [];
+  private readonly strings = new Map<string, string>();
+  private firstIds: ReadonlyMap<string, number> = new Map();
   private syncedPosition = 0;
   private trailingBytes = 0;
   private dataLossReason: string | undefined;
 
   constructor(
     private readonly disk: LogDisk,
-    private readonly reader: LogReader,
+    /** Receives all messages. If undefined, the segments are summarized instead. */
+    private readonly reader: LogReader | undefined,
   ) {}
 
-  *read(messages: number): Generator<void, LogContents> {
+  *read(): Generator<void, LogContents> {
     const numbers = listSegments(this.disk);
     const last = this.loadLast(numbers);
     const chain = last === undefined ? [] : this.findChain(last, numbers);
-    const wanted = chain.slice(Math.max(0, findFirst(chain, messages)));
-    for (const link of wanted) {
-      const isLast = link.number === last?.number;
-      this.readSegment(link, isLast ? last : Segment.load(this.disk, link.number), isLast, link === wanted[0]);
+    for (const link of chain) {
+      const isFirst = link === chain[0];
+      if (!isFirst && link.position !== this.state.position) throw wrongOrderError(link.number);
+      if (link.number === last?.number) this.readSegment(link, last, true, isFirst);
+      else if (this.reader !== undefined || !this.skipSegment(link, isFirst))
+        this.readSegment(link, Segment.load(this.disk, link.number), false, isFirst);
       yield;
     }
-    if (last === undefined) this.reader.onStart(0, this.state.nextIds);
-    else this.checkRun(last, wanted.at(-1) as ChainedSegment);
+    if (last === undefined) this.reader?.onStart(0, this.firstIds);
+    else this.checkRun(last, chain.at(-1) as ChainedSegment);
     this.checkProgress();
-    const { state, syncedPosition, trailingBytes, dataLossReason } = this;
-    return { state, segments: chain, last, syncedPosition, trailingBytes, dataLossReason };
+    const { state, summaries, firstIds, syncedPosition, trailingBytes, dataLossReason } = this;
+    return { state, segments: chain, summaries, firstIds, last, syncedPosition, trailingBytes, dataLossReason };
   }
 
   private loadLast(numbers: readonly number[]): Segment | undefined {
@@ -125,25 +149,46 @@ class LogRecovery {
   private findChain(last: Segment, numbers: readonly number[]): ChainedSegment[] {
     let { number } = last;
     let start = last.readStart() as SegmentStart;
-    const chain: ChainedSegment[] = [{ ...start, number, bytes: last.bytes.length, end: last.bytes.length }];
+    const chain: ChainedSegment[] = [
+      { ...start, number, salt: last.salt, bytes: last.bytes.length, end: last.bytes.length },
+    ];
     while (start.previous !== 0 && (numbers[0] as number) <= start.previous) {
-      const end = start.previousEnd;
+      const { previousEnd: end, position: endPosition } = start;
       // Segment numbers must decrease. Otherwise, a renamed segment file could cause an infinite loop.
       if (start.previous >= number) throw wrongOrderError(number);
       number = start.previous;
       if (!numbers.includes(number)) throw diskFailed(`${segmentName(number)} is missing`);
       const head = Segment.loadHead(this.disk, number);
       start = head.readStart() ?? throwDamaged(head);
-      chain.unshift({ ...start, number, bytes: head.size, end });
+      chain.unshift({ ...start, number, salt: head.salt, bytes: head.size, end, endPosition });
     }
     return chain;
   }
 
+  /** Takes a sealed segment's summary from its index file. Returns false if the segment must be read instead. */
+  private skipSegment(link: ChainedSegment, isFirst: boolean): boolean {
+    const summary = readSummary(this.disk, link.number, this.strings);
+    if (summary?.salt !== link.salt || summary.position !== link.position || link.bytes < link.end) return false;
+    if (summary.end !== link.endPosition) return false;
+    if (isFirst) this.readSnapshot(Segment.loadSnapshot(this.disk, link.number, link.snapshotRecords), link, true);
+    this.summaries.push(summary);
+    this.state = new LogState(summary.end);
+    return true;
+  }
+
   private readSegment(link: ChainedSegment, segment: Segment, isLast: boolean, isFirst: boolean): void {
+    const summary = new StoredSegment(link.number, link.salt, segment.readStart() as SegmentStart);
+    const reader = this.reader ?? summarizeInto(summary, segment);
     this.readSnapshot(segment, link, isFirst);
-    while (segment.at < link.end && segment.next()) this.apply(segment);
+    while (segment.at < link.end && segment.next()) this.apply(segment, reader);
     if (isLast) this.checkTail(segment);
     else if (segment.at !== link.end) throw segment.damageError();
+    if (this.reader !== undefined) return;
+    this.summaries.push(summary);
+    if (isLast) return;
+    summary.seal();
+    this.disk.indexes.writeNow(link.number, encodeIndex(summary, summary.index as SegmentIndex).bytes);
+    summary.index = undefined;
   }
 
   /**
@@ -152,21 +197,22 @@ class LogRecovery {
    */
   private readSnapshot(segment: Segment, { position, snapshotRecords }: ChainedSegment, isFirst: boolean): void {
     const { state } = this;
-    if (!isFirst && position !== state.position) throw wrongOrderError(segment.number);
     segment.readStart();
     state.position = position;
     state.metadata.clear();
     for (let i = 0; i < snapshotRecords; i++) {
       if (!segment.next()) throw segment.damageError();
-      this.apply(segment);
+      this.apply(segment, IGNORE_MESSAGES);
     }
     this.syncedPosition = position;
-    if (isFirst) this.reader.onStart(position, state.nextIds);
+    if (!isFirst) return;
+    this.firstIds = state.nextIds;
+    this.reader?.onStart(position, this.firstIds);
   }
 
-  private apply(segment: Segment): void {
+  private apply(segment: Segment, reader: MessageReader): void {
     if (segment.kind === RecordKind.groupAfterSync) this.syncedPosition = this.state.position;
-    else this.state.read(segment, this.reader);
+    else this.state.read(segment, reader);
   }
 
   /**
@@ -211,13 +257,17 @@ class LogRecovery {
   }
 }
 
-/**
- * Returns the index of the segment at which reading must start to get at least the last `messages` messages, or -1 if
- * the segments before the newest one contain fewer messages than that.
- */
-function findFirst(chain: readonly ChainedSegment[], messages: number): number {
-  const newest = chain.at(-1)?.position ?? 0;
-  return chain.findLastIndex(({ position }) => newest - position >= messages);
+const IGNORE_MESSAGES: MessageReader = { onMessage: () => {} };
+
+/** Returns a reader that adds the current record of `segment` to a summary and its index. */
+function summarizeInto(summary: StoredSegment, segment: Segment): MessageReader {
+  return {
+    onMessage(record, position): void {
+      if (position === undefined) return;
+      summary.add(record, toIndexRow(record, segment.recordAt, segment.at - segment.recordAt), record.receivedFrom);
+      summary.lastAt = Math.max(summary.lastAt, record.time);
+    },
+  };
 }
 
 function throwDamaged(segment: Segment): never {
@@ -346,7 +396,7 @@ export function* readOrSalvage(
   reader: LogReader,
   onDamage: ((description: string) => void) | undefined,
 ): Generator<void, Pick<LogContents, 'state' | 'dataLossReason'>> {
-  if (onDamage === undefined) return yield* readLogInSteps(disk, reader, Number.POSITIVE_INFINITY);
+  if (onDamage === undefined) return yield* new LogRecovery(disk, reader).read();
   return { state: yield* salvageLog(disk, reader, onDamage), dataLossReason: DAMAGE_SKIPPED_REASON };
 }
 

@@ -4,7 +4,7 @@
 import { contentSize, createContent, NO_ATTRIBUTES } from '../../../core/protocol/content.js';
 import type { GapReason } from '../../../core/protocol/events.js';
 import { type ClusterFields, messageSize, routeRumor, rumor } from '../../../core/protocol/packet.js';
-import { type DurableEntry, type EntrySummary, type LogEntryKind, summarize } from '../../../core/rumors/log-entry.js';
+import { type DurableEntry, ENTRY_KINDS, type EntrySummary, summarize } from '../../../core/rumors/log-entry.js';
 import { CLUSTER_FIELDS_TAG, readClusterFields, writeClusterFields } from '../../../wire/cluster-fields.js';
 import { RUMOR_DATA, writeRumorField } from '../../../wire/codec.js';
 import {
@@ -65,12 +65,10 @@ const TIME = 0x38;
 const RAW = 0x42;
 const METADATA = 0x4a;
 const RUMOR = 0x52;
+const REQUEST_KEY = 0x58;
 const FIRST_ID = 0x78;
 const IS_RETRY = 0xb8;
 const DATA = 0xc2;
-
-/** The kinds of entries by the value of the field `KIND`. A rumor without a payload is a route rumor. */
-const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private', 'gap'];
 
 /**
  * Shared buffer for encoding record bodies. Each body is valid only until the next body is encoded. The buffer is
@@ -91,7 +89,9 @@ export function withAcceptance<From>(
 ): DurableEntry<From> {
   if (entry.kind === 'gap') return { kind: 'gap', origin: entry.origin, gap: entry.gap, receivedFrom, at };
   if (entry.kind === 'route') return { kind: 'route', rumor: entry.rumor, receivedFrom, at };
-  return { kind: entry.kind, message: entry.message, receivedFrom, at } as DurableEntry<From>;
+  const { kind, message, requestKey } = entry;
+  if (requestKey === undefined) return { kind, message, receivedFrom, at } as DurableEntry<From>;
+  return { kind, message, receivedFrom, at, requestKey } as DurableEntry<From>;
 }
 
 export function encodeMessage(entry: StoredEntry, metadata: readonly MetadataRecord[]): Uint8Array {
@@ -99,6 +99,7 @@ export function encodeMessage(entry: StoredEntry, metadata: readonly MetadataRec
     let end = writeEntry(target, entry);
     if (entry.receivedFrom !== undefined) end = writeTextField(target, end, RECEIVED_FROM, entry.receivedFrom);
     end = writeUintField(target, end, TIME, entry.at);
+    if (entry.requestKey !== undefined) end = writeUintField(target, end, REQUEST_KEY, entry.requestKey);
     if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
     for (const { key, value } of metadata) {
       const start = beginLengthDelimitedField(target, end, METADATA);
@@ -114,7 +115,7 @@ function writeEntry(target: Uint8Array, entry: StoredEntry): number {
     return writeRumorField(target, 0, RUMOR, entry.message);
   const { kind, origin, id } = summarize(entry);
   let end = writeUintField(target, writeTextField(target, 0, ORIGIN, origin), ID, id);
-  if (kind !== 'rumor' && kind !== 'route') end = writeUintField(target, end, KIND, KINDS.indexOf(kind));
+  if (kind !== 'rumor' && kind !== 'route') end = writeUintField(target, end, KIND, ENTRY_KINDS.indexOf(kind));
   if (entry.kind === 'gap')
     return writeUintField(target, writeTextField(target, end, TEXT, entry.gap.reason), FIRST_ID, entry.gap.firstId);
   const message = entry.kind === 'route' ? entry.rumor : entry.message;
@@ -208,10 +209,8 @@ export class MessageRecord implements EntrySummary {
   origin = '';
   firstId = 0;
   id = 0;
-  /** The segment buffer that contains the record body at offset `at`. */
-  bytes: Uint8Array = NO_PAYLOAD;
-  at = 0;
-  /** Views of `bytes`. */
+  requestKey: number | undefined;
+  /** Views of the segment's buffer. */
   private payload: Uint8Array = NO_PAYLOAD;
   private raw: Uint8Array | undefined;
   private isBinary = false;
@@ -219,21 +218,19 @@ export class MessageRecord implements EntrySummary {
   private attributes = NO_ATTRIBUTES;
   private cluster: ClusterFields | undefined;
   private destination: string | undefined;
-  private receivedFrom: string | undefined;
-  private time = 0;
+  receivedFrom: string | undefined;
+  time = 0;
 
   /**
    * Points this object to the record body at the reader's position. Calls `onMetadata` for each metadata record that is
    * embedded in the message.
    */
   open(reader: ProtobufReader, onMetadata: (record: MetadataRecord) => void): void {
-    this.bytes = reader.bytes;
-    this.at = reader.offset;
     this.kind = 'rumor';
     this.payload = NO_PAYLOAD;
     this.isBinary = this.isRetry = false;
     this.attributes = NO_ATTRIBUTES;
-    this.raw = this.cluster = this.destination = this.receivedFrom = undefined;
+    this.raw = this.cluster = this.destination = this.receivedFrom = this.requestKey = undefined;
     this.readFields(reader, onMetadata);
     if (this.kind === 'rumor' && this.payload.length === 0) this.kind = 'route';
   }
@@ -251,12 +248,13 @@ export class MessageRecord implements EntrySummary {
         this.isBinary = tag !== TEXT;
       } else if (tag === ORIGIN) this.origin = reader.name();
       else if (tag === ID) this.firstId = this.id = reader.uint32();
-      else if (tag === KIND) this.kind = KINDS[reader.uint32()] ?? 'rumor';
+      else if (tag === KIND) this.kind = ENTRY_KINDS[reader.uint32()] ?? 'rumor';
       else if (tag === DESTINATION) this.destination = reader.name();
       else if (tag === RECEIVED_FROM) this.receivedFrom = reader.name();
       else if (tag === TIME) this.time = reader.uint53();
       else if (tag === RAW) this.raw = reader.view();
       else if (tag === METADATA) onMetadata(readNested(reader, readMetadata));
+      else if (tag === REQUEST_KEY) this.requestKey = reader.uint53();
       else if (tag === FIRST_ID) this.firstId = reader.uint32();
       else if (tag === IS_RETRY) this.isRetry = reader.uint32() !== 0;
       else if (tag === CLUSTER_FIELDS_TAG) [this.cluster, this.attributes] = readClusterFields(reader);
@@ -275,6 +273,10 @@ export class MessageRecord implements EntrySummary {
     return this.attributes.topic;
   }
 
+  get publishedAt(): number | undefined {
+    return this.cluster?.publishedAt;
+  }
+
   get size(): number {
     const { kind, payload, attributes, raw, cluster } = this;
     return kind === 'gap' ? 0 : messageSize({ content: { size: contentSize(payload, attributes) }, raw, cluster });
@@ -291,7 +293,7 @@ export class MessageRecord implements EntrySummary {
     const content = createContent(payload, this.attributes);
     if (kind !== 'rumor') return { kind: 'message', message: { kind, origin, content, destination }, receivedFrom, at };
     const message = rumor(origin, id, content, raw, cluster);
-    return { kind: this.isRetry ? 'retry' : 'message', message, receivedFrom, at };
+    return { kind: this.isRetry ? 'retry' : 'message', message, receivedFrom, at, requestKey: this.requestKey };
   }
 }
 

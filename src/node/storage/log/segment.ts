@@ -37,6 +37,10 @@ export function segmentName(number: number): string {
   return `${String(number).padStart(8, '0')}.segment`;
 }
 
+export function indexName(number: number): string {
+  return segmentName(number).replace('.segment', '.index');
+}
+
 /** Returns the numbers of the log's segments in ascending order. */
 export function listSegments(disk: LogDisk): number[] {
   const names = disk.list().filter((name) => /^\d{8,}\.segment$/.test(name));
@@ -54,6 +58,8 @@ export function writeFileHeader(target: Uint8Array, salt: number): void {
  */
 export class Segment {
   at = FILE_HEADER_BYTES;
+  /** File offset of the record that was read last. */
+  recordAt = 0;
   kind = 0;
   /** File offset below which all data is known to have been synced. */
   syncedEnd = 0;
@@ -90,6 +96,16 @@ export class Segment {
     return Segment.load(disk, number, HEAD_BYTES);
   }
 
+  /** Loads enough of a segment file to read a snapshot with this number of records. */
+  static loadSnapshot(disk: LogDisk, number: number, records: number): Segment {
+    for (let maxBytes = HEAD_BYTES; ; maxBytes *= 8) {
+      const segment = Segment.load(disk, number, maxBytes);
+      let count = 0;
+      for (segment.readStart(); count < records && segment.next(); ) count++;
+      if (count === records || maxBytes >= segment.size) return segment;
+    }
+  }
+
   /**
    * Reads the start record, which follows the first group header. Returns undefined if the record is missing or
    * damaged.
@@ -109,6 +125,7 @@ export class Segment {
     if (end < 0) return false;
     this.kind = bytes[at + 7] as number;
     this.body.open(bytes, at + RECORD_FRAME_BYTES, end);
+    this.recordAt = at;
     this.at = end;
     if (this.kind === RecordKind.groupAfterSync) this.syncedEnd = at;
     if (this.kind >= RecordKind.groupAfterSync) this.groupEnd = at + readUint32(bytes, at + RECORD_FRAME_BYTES);
@@ -186,7 +203,7 @@ function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
 }
 
 /** Reads the salt from the file header by taking a bitwise majority vote of its three copies. */
-export function readSalt(bytes: Uint8Array): number {
+function readSalt(bytes: Uint8Array): number {
   const [a, b, c] = [0, 4, 8].map((offset) => readUint32(bytes, MAGIC.length + offset)) as [number, number, number];
   return ((a & b) | (b & c) | (a & c)) >>> 0;
 }

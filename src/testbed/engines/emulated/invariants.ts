@@ -102,7 +102,7 @@ export class InvariantChecker {
     const state = this.stateOf(index, node);
     if (state.position < node.log.oldest) skipEvicted(node, state);
     for (; state.position < node.log.next; state.position++) {
-      const entry = node.log.read(state.position);
+      const entry = node.log.read(state.position, 'inspection');
       if (entry === undefined) return; // The check continues after a later step, when the entry has been loaded.
       this.checkEntry(node, state, entry, network.now);
     }

@@ -16,6 +16,7 @@ import type { NodeStorage } from '../../../node/storage/node-storage.js';
 import { openNodeStorage } from '../../../node/storage/open-node-storage.js';
 import type { StorageClock } from '../../../node/storage/storage-host.js';
 import type { DiskBehavior } from '../../scenario/disk-behavior.js';
+import { VirtualIndexFiles } from './virtual-index-files.js';
 
 interface LogDiskHost {
   readonly now: number;
@@ -83,7 +84,7 @@ export class LogDisks {
       directory: formatAddress(this.host.peer(index)),
       sync: 'always',
       retention: { bytes: this.behaviorOf(index).retentionSize },
-      messages: memoryLimits(undefined, settings).logEntries,
+      limits: memoryLimits(undefined, settings),
       clock: this.clockOf(index),
       random: () => random.next(),
       newIncarnation: () => `${this.seed}-${index}-${start}-${random.next()}`,
@@ -175,6 +176,7 @@ const DISK_FULL_DURATION_MS = 10_000;
  */
 export class VirtualLogDisk implements LogDisk {
   readonly isSyncedAtOpen = true;
+  readonly indexes = new VirtualIndexFiles((act) => this.after(this.behavior.readLatency, act));
   private readonly files = new Map<string, VirtualFile>();
   private readonly pending = new Set<PendingWrite>();
   private bootCount = 0;
@@ -188,6 +190,10 @@ export class VirtualLogDisk implements LogDisk {
     private readonly after: After,
   ) {
     this.freeBytes = behavior.capacity;
+  }
+
+  get emulatedReads(): 'instant' | 'delayed' {
+    return this.behavior.readLatency === 0 ? 'instant' : 'delayed';
   }
 
   get bootId(): string {
@@ -222,7 +228,7 @@ export class VirtualLogDisk implements LogDisk {
   }
 
   read(file: VirtualFile, at: number, target: Uint8Array, onDone: DiskCallback): void {
-    this.after(0, () => {
+    this.after(this.behavior.readLatency, () => {
       file.read(at, target);
       onDone(null);
     });
@@ -284,6 +290,7 @@ export class VirtualLogDisk implements LogDisk {
   /** Replaces all files with those of a backup. Like real copies, the restored files have new identities. */
   replace(backup: DiskBackup): void {
     this.files.clear();
+    this.indexes.files.clear();
     this.pending.clear();
     for (const [name, bytes] of backup) {
       const file = this.create(name) as VirtualFile;

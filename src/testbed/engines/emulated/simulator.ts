@@ -499,7 +499,7 @@ export abstract class Simulator implements Outbox {
       this.observers.wantsAccepted && position < log.next;
       position++
     ) {
-      const entry = evicted?.[position - first] ?? log.read(position);
+      const entry = evicted?.[position - first] ?? log.read(position, 'inspection');
       if (entry === undefined) {
         node.reportedPosition = position; // A later step continues here.
         return;
@@ -518,7 +518,7 @@ export abstract class Simulator implements Outbox {
     const { core } = this.nodes.at(index);
     const firstIds = new Map(core.vector().map(({ identifier, nextId }) => [identifier, nextId]));
     for (let position = core.log.next - 1; position >= core.log.oldest; position--) {
-      const entry = core.log.read(position);
+      const entry = core.log.read(position, 'inspection');
       if (entry === undefined) continue;
       const { kind, origin, firstId } = summarize(entry);
       if (kind === 'rumor' || kind === 'gap') firstIds.set(origin, firstId);

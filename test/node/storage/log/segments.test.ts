@@ -67,15 +67,6 @@ describe('log segments', () => {
     expect(retained).toBeLessThanOrEqual((1.2 * 80_000) / 500);
   });
 
-  test('the log skips old segments when only the newest messages are requested', () => {
-    const { disk } = segmentedLog({ retention: { bytes: 1_000_000 } }, 1_000);
-    const { store, read } = openLog(disk, {}, 300);
-    expect(read.messages.length).toBeGreaterThanOrEqual(300);
-    expect(read.messages.length).toBeLessThan(700);
-    expect(read.start + read.messages.length).toBe(1_001);
-    expect([openLog(disk).read.start, store.end]).toEqual([0, 1_001]);
-  });
-
   test('the log syncs a segment before committing the next segment, even in the sync mode "interval"', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval', retention: { bytes: 100_000 } });

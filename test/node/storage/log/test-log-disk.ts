@@ -2,6 +2,7 @@
 // torn writes.
 
 import type { DiskCallback, LogDisk, LogFile } from '../../../../src/node/storage/log/log-disk.js';
+import { VirtualIndexFiles } from '../../../../src/testbed/engines/emulated/virtual-index-files.js';
 
 interface Write {
   readonly at: number;
@@ -27,6 +28,8 @@ let copies = 0;
 /** An in-memory disk that queues operations until the test calls `run` or `step`. */
 export class TestLogDisk implements LogDisk {
   bootId = 'boot-1';
+  emulatedReads: LogDisk['emulatedReads'] = 'instant';
+  readonly indexes = new VirtualIndexFiles((act) => this.enqueue(act));
   /** Number of file syncs performed so far. */
   syncs = 0;
   /** Free space on the disk, in bytes. */
@@ -155,6 +158,8 @@ export class TestLogDisk implements LogDisk {
   ): TestLogDisk {
     const disk = new TestLogDisk();
     disk.bootId = this.bootId;
+    disk.emulatedReads = this.emulatedReads;
+    for (const [number, writes] of this.indexes.files) disk.indexes.files.set(number, [...writes]);
     disk.reservedBytes = this.reservedBytes;
     for (const [name, file] of files) {
       const changed = file.isCommitted ? change(file) : undefined;

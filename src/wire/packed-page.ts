@@ -1,35 +1,13 @@
 // Stores the older entries of a message log that has no disk. Rumors are kept in their wire encoding, one buffer per
-// block of entries. The garbage collector does not scan these buffers, and a peer receives the bytes unchanged.
+// page of entries. The garbage collector does not scan these buffers, and a peer receives the bytes unchanged.
 
-import { lowerBound } from '../core/collections.js';
 import { detachRumor, type MessageRumor } from '../core/protocol/packet.js';
 import type { Peer } from '../core/protocol/peer.js';
-import type { EntryStore } from '../core/rumors/log.js';
 import type { LogEntry } from '../core/rumors/log-entry.js';
 import { decodeRumor, rumorSize, writeRumor } from './codec.js';
 
-/** An `EntryStore` in memory. */
-export class PackedEntries implements EntryStore {
-  /** The blocks, oldest first. */
-  private readonly blocks: Block[] = [];
-
-  add(position: number, entries: readonly LogEntry[]): void {
-    this.blocks.push(new Block(position, entries));
-  }
-
-  read(position: number): LogEntry {
-    const { blocks } = this;
-    const index = lowerBound(0, blocks.length, (each) => (blocks[each] as Block).end <= position);
-    return (blocks[index] as Block).read(position);
-  }
-
-  release(position: number): void {
-    while (this.blocks[0] !== undefined && this.blocks[0].end <= position) this.blocks.shift();
-  }
-}
-
 /** Consecutive log entries. Each typed array has one element per entry. */
-class Block {
+export class PackedPage {
   /** The position after the last entry. */
   readonly end: number;
   private readonly bytes: Uint8Array;

@@ -8,20 +8,21 @@ import { createContent, pickAttributes } from '../../src/core/protocol/content.j
 import { detachRumor, type MessageRumor, rumor } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import type { LogEntry } from '../../src/core/rumors/log-entry.js';
+import { MemorySegments } from '../../src/node/storage/log/memory-segments.js';
 import { cacheEncoding, decode, encode } from '../../src/wire/codec.js';
-import { PackedEntries } from '../../src/wire/packed-entries.js';
 import { variedEntry } from '../support/varied-entries.js';
 
-describe('PackedEntries', () => {
+describe('MemorySegments', () => {
   test.each([
     { limit: 'no limit', entries: 10_000, bytes: 1e9 },
     { limit: 'a limit on entries', entries: 1_700, bytes: 1e9 },
     { limit: 'a limit on bytes near the unpacked tail', entries: 10_000, bytes: 150_000 },
   ])('returns and evicts the same entries as a log of objects, with $limit', ({ entries, bytes }) => {
-    const [plain, packed] = [undefined, new PackedEntries()].map((store) => {
+    const [plain, packed] = [undefined, new MemorySegments()].map((store) => {
       const evicted: LogEntry[] = [];
-      const log = new MessageLog(entries, bytes, { onEvicted: (entry) => evicted.push(entry) });
-      if (store !== undefined) log.offloadTo(store);
+      const log = new MessageLog(entries, bytes);
+      log.evicted = evicted;
+      if (store !== undefined) log.keepIn(store);
       for (let position = 0; position < 3_000; position++) log.append(variedEntry(position));
       const retained = Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index));
       return { evicted, retained, bytes: log.bytes };
@@ -30,9 +31,20 @@ describe('PackedEntries', () => {
     expect(plain?.retained.length).toBeGreaterThan(1_024);
   });
 
+  test('finds messages by ID while whole segments are sealed and evicted', () => {
+    const [log, segments] = [new MessageLog(70_000), new MemorySegments()];
+    log.keepIn(segments);
+    for (let id = 1; id <= 140_000; id++)
+      log.append({ kind: 'message', message: rumor('Ann', id, 'hi'), receivedFrom: undefined, at: 0 });
+    expect(segments.catalog.segments.map(({ position }) => position)).toEqual([65_536, 131_072]);
+    expect([log.oldest, segments.countFrom('Ann', 70_001)]).toEqual([70_000, 70_000]);
+    for (const id of [70_001, 131_072, 131_073, 140_000])
+      expect(log.at(segments.locate('Ann', id, 'peer') as number)).toMatchObject({ message: { id } });
+  });
+
   test('replaces old rumor objects with views of one buffer', () => {
     const log = new MessageLog();
-    log.offloadTo(new PackedEntries());
+    log.keepIn(new MemorySegments());
     for (let id = 1; id <= 2_000; id++)
       log.append({ kind: 'message', message: rumor('Ann', id, 'hi'), receivedFrom: undefined, at: 0 });
     const bufferAt = (position: number) => (log.at(position) as { message: MessageRumor }).message.encoding?.buffer;

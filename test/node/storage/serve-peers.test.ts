@@ -1,4 +1,4 @@
-// Tests that a node serves its peers from disk after it has evicted messages from memory.
+// Tests that a node serves its peers from disk.
 
 import { describe, expect, test } from 'vitest';
 import { toPublicContent } from '../../../src/core/protocol/content.js';
@@ -8,7 +8,7 @@ import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
 /** Limits under which 16 messages fit in memory, and several hundred on disk. */
-const OPTIONS = { seed: 1, memory: 32_768, messages: 16 };
+const OPTIONS = { seed: 1, memory: 32_768 };
 const ORIGINS = ['Bob', 'Cat'];
 
 /** Every seventh rumor is a route rumor. */
@@ -43,12 +43,13 @@ function textsOf(origin: string, from: number, through: number): string[] {
   return Array.from({ length: through - from + 1 }, (_, index) => textOf(origin, from + index));
 }
 
-describe('LogArchive', () => {
-  test('sends a peer the evicted messages and route rumors of each origin, also after a restart', () => {
+describe('a node with a disk', () => {
+  test('sends a peer the old messages and route rumors of each origin, also after a restart', () => {
     const disk = new TestLogDisk();
+    disk.emulatedReads = 'delayed';
     const ann = new StorageHarness(disk, OPTIONS);
     receive(ann, 1, 300);
-    expect(ann.messages.size).toBe(16);
+    expect(ann.messages.size).toBe(516);
     expect(disk.list().length).toBeGreaterThan(2);
     for (const origin of ORIGINS) expect(catchUp(ann, origin, 1)).toEqual(textsOf(origin, 1, 300));
     ann.close();
@@ -58,32 +59,11 @@ describe('LogArchive', () => {
   test('advances the start of the history as retention deletes segments', () => {
     const ann = new StorageHarness(new TestLogDisk(), OPTIONS);
     receive(ann, 1, 1_500);
-    const first = ann.storage.archive.firstId('Bob');
+    const first = ann.firstRetainedId('Bob');
     expect(first).toBeGreaterThan(500);
     expect(first).toBeLessThan(1_200);
     expect(catchUp(ann, 'Bob', first - 1)).toEqual([]);
     expect(catchUp(ann, 'Bob', first)).toEqual(textsOf('Bob', first, 1_500));
-  });
-
-  test('reports a damaged segment and offers only the later segments', () => {
-    const disk = new TestLogDisk();
-    const ann = new StorageHarness(disk, OPTIONS);
-    receive(ann, 1, 300);
-    disk.files.get('00000001.segment')?.bytes.fill(9, 2_000, 2_010);
-    expect(catchUp(ann, 'Bob', 1)).toEqual([]);
-    expect(ann.unreadable).toEqual([expect.stringContaining('cannot read 00000001.segment')]);
-    const first = ann.storage.archive.firstId('Bob');
-    expect(catchUp(ann, 'Bob', first)).toEqual(textsOf('Bob', first, 300));
-  });
-
-  test('keeps a raised start across a restart', () => {
-    const disk = new TestLogDisk();
-    const ann = new StorageHarness(disk, OPTIONS);
-    receive(ann, 1, 300);
-    ann.storage.archive.startAt('Bob', 100);
-    ann.close();
-    const { archive } = new StorageHarness(disk, OPTIONS).storage;
-    expect(ORIGINS.map((origin) => archive.firstId(origin))).toEqual([100, 1]);
   });
 });
 
