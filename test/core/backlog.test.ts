@@ -88,7 +88,7 @@ describe('a neighbor that has skipped rumors', () => {
   test('does not cause the eviction of the messages that it has skipped', () => {
     const harness = openWithGaps().receive(b, offer(7, 11));
     harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
-    expect(harness.log).toHaveLength(20);
+    expect(harness.log[0]).toBe('Me 3 message 3');
     expect(harness.node.backlogCount).toBe(8);
   });
 
@@ -120,14 +120,33 @@ describe('Backlog', () => {
     expect(harness.receive(a, vector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
-  test('keeps an own message that the traffic of other origins pushes out of the log', () => {
+  test('keeps an own message that the traffic of other origins would push out of the log', () => {
     const harness = open().publish('mine');
     harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
-    expect(harness.log).toHaveLength(20);
+    expect(harness.log[0]).toBe('Me 1 mine');
     const sent = harness.clear().receive(b, vector('Ann', 51)).takeRumors();
     expect(sent.filter(({ to }) => to === b)).toMatchObject([
       { rumor: { origin: 'Me', content: { payload: 'mine' } } },
     ]);
+  });
+
+  test('bounds a pinned log, leaves room for the messages of a neighbor, and shrinks the log once it is released', () => {
+    const report = (nextId: number) => status([want('Me', nextId)], ALL_ORIGINS, STANDARD_CAPABILITIES);
+    const rumors = (origin: string) => texts(50).map((text, at) => rumorOrRoute(origin, at + 1, text));
+    const harness = new NodeHarness({ peers: [a], settings: { extensions: 1, maxLogEntries: 20 } })
+      .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: report(1) })
+      .publish('mine');
+    expect(harness.receive(a, ...rumors('Far')).log).toHaveLength(40);
+    expect(harness.receive(a, ...rumors('Ann')).log).toHaveLength(60);
+    expect(harness.node.hasFullBacklog).toBe(true);
+    expect(harness.receive(a, report(2)).node.hasFullBacklog).toBe(false);
+    expect(harness.wait(200).log).toHaveLength(20);
+  });
+
+  test("accepts a neighbor's batch while its own batch of the same size pins the log", () => {
+    const harness = open().publish(...texts(100));
+    harness.receive(a, ...texts(100).map((text, at) => rumorOrRoute('Ann', at + 1, text)));
+    expect(harness.node.nextId('Ann')).toBe(101);
   });
 
   test('evicts own messages once a neighbor has them', () => {

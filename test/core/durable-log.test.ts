@@ -15,7 +15,7 @@ import {
   treeStatus,
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, MessageLog } from '../../src/core/rumors/log.js';
-import { type LogEntry, summarize } from '../../src/core/rumors/log-entry.js';
+import type { LogEntry } from '../../src/core/rumors/log-entry.js';
 import { entryAt, textOf } from '../support/messages.js';
 import { FakeDurableLog, privateEntry, rumorEntry } from './fake-durable-log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
@@ -213,11 +213,10 @@ describe('restored logs', () => {
 
   test('a node does not serve restored messages after they are evicted', () => {
     const long = 'x'.repeat(60_000);
-    const node = new NodeHarness({
-      memory: 8_000_000,
-      storage: new FakeDurableLog({ entries: [entry(1), entry(2, long)] }),
-    });
+    const storage = new FakeDurableLog({ entries: [entry(1), entry(2, long)] });
+    const node = new NodeHarness({ memory: 8_000_000, storage });
     for (let id = 3; id <= 18; id++) node.receive(a, rumor('Ann', id, long));
+    storage.segments.deleteBelow(2);
     expect(node.node.log.oldest).toBe(2);
     expect(sentTo(node, 1)).toEqual([]);
     expect(sentTo(node, 18)).toEqual([`18 ${long}`]);
@@ -277,6 +276,7 @@ describe('DurabilityGate', () => {
       persistedEnd: 0,
       isStalled: false,
       unsavedBytes: 0,
+      segments: new FakeDurableLog().segments,
       append() {},
       whenPersisted: (act: () => void) => void saves.push(act),
       onConflict() {},
@@ -305,10 +305,11 @@ describe('DurabilityGate', () => {
 test('a node persists the route to an origin once all messages of that origin have been evicted', () => {
   const nextHop = peer(1);
   const storage = new FakeDurableLog();
-  const node = new NodeHarness({ peers: [nextHop], settings: { maxLogEntries: 1 }, storage });
+  const node = new NodeHarness({ peers: [nextHop], storage });
   node.receive(nextHop, rumor('Quiet', 1, 'one'));
   storage.sync();
   expect(node.node.rumors.listOriginsBeyondLog()).toEqual([]);
   node.receive(nextHop, rumor('Busy', 1, 'two'));
+  storage.segments.deleteBelow(1);
   expect(node.node.rumors.listOriginsBeyondLog()).toEqual([{ name: 'Quiet', nextId: 2, nextHop }]);
 });

@@ -221,7 +221,7 @@ test('a joiner receives everything that a neighbor retains on disk', () => {
     ann.node.publish(`message ${count} `.repeat(40));
     ann.runTimers();
   }
-  const first = ann.storage.archive.firstId('Ann');
+  const first = ann.firstRetainedId('Ann');
   network.nodes.set(a, ann.node);
   const joiner = network.start(b, { peers: [a] });
   network.run(10_000, () => ann.runTimers());

@@ -30,8 +30,8 @@ test('MessageIndex behaves like a sorted map when messages are added in any orde
         const ids = Array.from({ length: MAX_ID + 2 }, (_, each) => each);
         const listFrom = (from: number): number[] => ids.slice(from).flatMap((each) => model.get(each) ?? []);
         expect(ids.map((each) => index.find(each))).toEqual(ids.map((each) => model.get(each)));
-        expect(ids.map((each) => index.listFrom(each))).toEqual(ids.map(listFrom));
-        expect([index.firstPosition, index.lastId]).toEqual([listFrom(0)[0], lastId]);
+        expect(ids.map((each) => index.findFrom(each))).toEqual(ids.map((each) => listFrom(each)[0]));
+        expect(ids.map((each) => index.countFrom(each))).toEqual(ids.map((each) => listFrom(each).length));
       }
     }),
   );

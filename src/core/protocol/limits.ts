@@ -302,14 +302,13 @@ export const LIMITS = {
    */
   pendingBlockReads: 1_024,
   /**
-   * Maximum number of entries that a node's log retains. Reading an older entry fails with OUT_OF_RANGE, and
-   * peers can fetch that entry only if it is still on disk. The limit is lower if the process has less than 2 GiB of
-   * memory.
+   * Maximum number of entries in a log without a data directory. The limit is lower if the process has less than 2 GiB
+   * of memory.
    */
   logEntries: 1_048_576,
   /**
-   * Maximum total size of the messages in the log: the bytes of their payloads (as UTF-8 for text), attributes and
-   * request IDs. The oldest entry is evicted first. The limit is lower if the process has less than 2 GiB of memory.
+   * Maximum total size of the messages in a log without a data directory: the bytes of their payloads (as UTF-8 for
+   * text), attributes and request IDs. The limit is lower if the process has less than 2 GiB of memory.
    */
   logBytes: 268_435_456,
   /**

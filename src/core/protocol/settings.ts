@@ -297,7 +297,8 @@ export const SETTING_DEFINITIONS = {
     type: 'integer',
     unit: 'messages',
     description:
-      'Maximum number of log entries that a node retains for its clients. ' +
+      'Maximum number of log entries that a node without a data directory retains. ' +
+      'With a data directory, the setting limits only caches and buffers. ' +
       'The oldest entry is evicted first. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
     default: LIMITS.logEntries,
@@ -307,7 +308,8 @@ export const SETTING_DEFINITIONS = {
   maxLogBytes: {
     type: 'size',
     description:
-      'Maximum total size of the messages that a node retains for its clients. ' +
+      'Maximum total size of the messages that a node without a data directory retains. ' +
+      'With a data directory, the setting limits only caches and buffers. ' +
       'The size of a message is the number of bytes in its payload (as UTF-8 for text), attributes and request ID. ' +
       'The oldest entry is evicted first. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',

@@ -230,7 +230,7 @@ export class MessageLog {
     this.bytes -= size;
     this.advanceStart(start);
     this.volatile?.release(start);
-    if (id > 0) this.listener?.onDeleted(origin, id);
+    if (kind === 'rumor' || kind === 'gap') this.listener?.onDeleted(origin, id);
     return true;
   }
 

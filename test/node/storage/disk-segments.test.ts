@@ -185,6 +185,25 @@ describe('DiskSegments', () => {
     }
   });
 
+  test('recognizes the retry of a request in a sealed segment after a restart', () => {
+    const [disk, options] = [new TestLogDisk(), { ...SMALL, cluster: 'c' }];
+    const publish = ({ node, storage }: StorageHarness, requestId: string): string => {
+      const { log, rumors, context } = node.node;
+      const cluster = { publishedAt: context.now, requestId, requestIndex: 0, previous: undefined };
+      rumors.issue([createContent('x'.repeat(5_000))], () => cluster);
+      return log.at(storage.segments.end - 1).kind;
+    };
+    const ann = new StorageHarness(disk, options);
+    for (const id of range(1, 100)) publish(ann, `request ${id}`);
+    ann.close();
+    const restarted = new StorageHarness(disk, { ...options, seed: 2 });
+    expect(['request 1', 'request 100', 'new'].map((id) => publish(restarted, id))).toEqual([
+      'retry',
+      'retry',
+      'message',
+    ]);
+  });
+
   test('keeps unsaved entries in memory', () => {
     const ann = new StorageHarness(new TestLogDisk(), { seed: 1 });
     for (let position = 0; position < COUNT; position++) ann.node.node.log.append(variedEntry(position));

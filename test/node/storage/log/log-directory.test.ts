@@ -44,7 +44,9 @@ describe('LogStore on a real directory', () => {
       store.append(message(id));
       await saved(store);
     }
-    expect(readdirSync(logDirectory(directory))).toEqual(['00000001.segment']);
+    expect(readdirSync(logDirectory(directory)).filter((name) => name.includes('.segment'))).toEqual([
+      '00000001.segment',
+    ]);
   });
 
   test('the log directory reports the duration of each sync', async () => {

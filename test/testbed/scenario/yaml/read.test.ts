@@ -131,6 +131,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
   test('the storage key disables disks, enables reliable disks or configures disk faults', () => {
     const reliable = {
       syncLatency: { min: 1, max: 1 },
+      readLatency: 0,
       powerLoss: 0,
       bitFlips: 0,
       retentionSize: Number.POSITIVE_INFINITY,
@@ -144,6 +145,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ).storage;
     expect(failing).toEqual({
       syncLatency: { min: 2, max: 10 },
+      readLatency: 0,
       powerLoss: 0.5,
       bitFlips: 0.1,
       retentionSize: Number.POSITIVE_INFINITY,
