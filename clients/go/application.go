@@ -53,13 +53,14 @@ func (a *Application) Time() time.Time {
 func (a *Application) Random() *rand.Rand { return a.random }
 
 // OnMessage adds a handler for every entry of the node's log, from the beginning and including the node's own messages.
-// [WithTopic] restricts the handler to the given topics. Gaps ([MessageGap]) are always delivered.
+// [WithTopic] restricts the handler to the given topics. [MessageGap] and [MessageTruncated] entries are always delivered.
 func (a *Application) OnMessage(handler func(ctx context.Context, message *pb.NodeMessage) error, topics ...TopicOption) {
 	a.listeners = append(a.listeners, listener{
 		description: describeHandler("message handler", handler, a.Name()),
 		ignores: func(event *npb.LoopEvent) bool {
 			message := event.GetMessage()
-			return message == nil || len(topics) > 0 && message.GetGap() == nil && !slices.Contains(topics, WithTopic(message.Topic))
+			isNotice := message.GetGap() != nil || message.GetKind() == MessageTruncated
+			return message == nil || len(topics) > 0 && !isNotice && !slices.Contains(topics, WithTopic(message.Topic))
 		},
 		handle: func(ctx context.Context, event *npb.LoopEvent) error { return handler(ctx, event.GetMessage()) },
 	})

@@ -205,10 +205,12 @@ func (s *nodeSource) close() {
 
 // watchLog queues the entries of the node's log until the watch fails.
 func (s nodeSource) watchLog() {
-	stream, err := s.client.RPC.WatchRumors(s.watches, &pb.WatchRumorsRequest{FromBeginning: true, ReportCaughtUp: true})
+	ignoreFullDisk := true
+	request := &pb.WatchRumorsRequest{FromBeginning: true, ReportCaughtUp: true, IgnoreFullDisk: &ignoreFullDisk}
+	stream, err := s.client.RPC.WatchRumors(s.watches, request)
 	response, err := receiveFirst(stream, err)
 	for ; err == nil; response, err = stream.Recv() {
-		for _, message := range response.GetBatch().GetMessages() {
+		for _, message := range entriesOf(response) {
 			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_Message{Message: message}})
 		}
 		if marker := response.GetCaughtUp(); marker != nil {

@@ -289,3 +289,24 @@ func TestWatchTimesOutIfResubscriptionHangs(t *testing.T) {
 	}
 	t.Fatal("watch ended without an error")
 }
+
+func TestReadersOfTheBeginningLearnOfTruncation(t *testing.T) {
+	t.Parallel()
+	settings := peerster.WithSettings(map[string]float64{"maxLogEntries": 10})
+	ctx, node := testContext(t), createNetwork(t, peerster.WithTopology("line", 1), settings).Node("n1")
+	for range 40 {
+		must(node.Send(ctx, "x"))(t)
+	}
+	watch := must(node.Watch(ctx, peerster.FromBeginning()))(t)
+	defer watch.Close()
+	if first := must(watch.Next())(t); first.Kind != peerster.MessageTruncated {
+		t.Errorf("the watch starts with %v", first)
+	}
+	var kinds []pb.MessageKind
+	for message, err := range node.Messages(ctx, nil) {
+		kinds = append(kinds, must(message, err)(t).Kind)
+	}
+	if kinds[0] != peerster.MessageTruncated {
+		t.Errorf("the listing has the kinds %v", kinds)
+	}
+}

@@ -12,7 +12,7 @@ from typing import TypeVar
 import grpc
 import pytest
 
-from peerster import EventKind, MessageKind, Node, PeersterError
+from peerster import Application, EventKind, EventLoop, MessageKind, Node, PeersterError
 from peerster._resume import Backoff, Deduplicator
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
@@ -275,3 +275,19 @@ def test_watch_retries_a_subscription_that_gets_no_response(monkeypatch: pytest.
 def test_reconnect_backoff_is_capped_at_one_second() -> None:
     backoff = Backoff()
     assert [backoff.next_delay() for _ in range(20)][-1] == 1
+
+
+def test_readers_of_the_beginning_learn_of_truncation() -> None:
+    kinds: list[MessageKind] = []
+
+    def application(app: Application) -> None:
+        app.on_message(lambda message: kinds.append(message.kind), topic="other")
+
+    with Node.start("a", cluster="c", flags=["--set=maxLogEntries=10"]) as node, EventLoop(node) as loop:
+        for _ in range(40):
+            node.send("x")
+        assert node.messages()[0].kind is MessageKind.TRUNCATED
+        with node.watch(from_beginning=True) as watch:
+            assert next(watch).kind is MessageKind.TRUNCATED
+        loop.start(application)
+        loop.run_until(lambda: kinds == [MessageKind.TRUNCATED])

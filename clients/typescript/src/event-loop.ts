@@ -3,7 +3,7 @@
 
 import { createHash, randomUUID } from 'node:crypto';
 import { Status } from 'nice-grpc-common';
-import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
+import { MessageKind, type NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
 import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
@@ -39,7 +39,8 @@ export interface Application {
   random(): number;
   /**
    * Adds a handler for every entry of the node's log from its beginning, including own messages and gaps. `topic`
-   * selects the messages with that topic, and gaps, which may hide such messages.
+   * selects the messages with that topic, and gaps, which may hide such messages. If retention has deleted the
+   * beginning of the log, the first entry has the kind `MESSAGE_KIND_TRUNCATED`, whatever the topic.
    */
   onMessage(handler: Handler<[message: NodeMessage]>, options?: { readonly topic?: string }): void;
   /**
@@ -425,7 +426,8 @@ function toDelivery({ $case, value }: Payload): [role?: string, argument?: unkno
 }
 
 function matchesTopic({ topic }: Subscription, { $case, value }: Payload): boolean {
-  return topic === undefined || $case !== 'message' || value.topic === topic || value.gap !== undefined;
+  if (topic === undefined || $case !== 'message') return true;
+  return value.topic === topic || value.gap !== undefined || value.kind === MessageKind.MESSAGE_KIND_TRUNCATED;
 }
 
 /** Names a handler for error messages. */

@@ -5,6 +5,7 @@ import { Readable } from 'node:stream';
 import { Status } from 'nice-grpc-common';
 import type { WatchMembersResponse, WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
 import type * as api from '../../../src/gen/peerster/v1alpha/network.js';
+import { createNotices } from './deduplicator.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
 import { asTransientError, CLIENT_CLOSED, invalidStateError, PeersterError } from './errors.js';
 import type { Node } from './node.js';
@@ -140,7 +141,11 @@ export class NodeSource {
     const value = { node, factoryId: this.factoryId, hasMembership, randomSeed: '', clockOffsetMicros: 0n };
     this.push({ $case: 'started', value }, ++this.taskId);
     const { rpc } = this.node;
-    const readLog = () => this.read(rpc.watchRumors({ fromBeginning: true, reportCaughtUp: true }, { signal }), signal);
+    const readLog = () =>
+      this.read(
+        rpc.watchRumors({ fromBeginning: true, reportCaughtUp: true, ignoreFullDisk: true }, { signal }),
+        signal,
+      );
     // The first member snapshot precedes all messages.
     void (hasMembership ? this.read(rpc.watchMembers({}, { signal }), signal, readLog) : readLog());
   }
@@ -155,7 +160,8 @@ export class NodeSource {
         if (event?.$case === 'snapshot') this.push({ $case: 'memberSnapshot', value: event.value });
         if (event?.$case === 'change') this.push({ $case: 'memberChange', value: event.value });
         if (event?.$case === 'caughtUp') this.push(event);
-        for (const value of event?.$case === 'batch' ? event.value.messages : []) {
+        const notices = event?.$case === 'subscribed' ? createNotices(event.value) : [];
+        for (const value of event?.$case === 'batch' ? event.value.messages : notices) {
           if (this.events.length >= MAX_QUEUED_EVENTS) await once(this.changes, 'consumed', { signal });
           this.push({ $case: 'message', value });
         }

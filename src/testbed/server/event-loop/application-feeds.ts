@@ -5,6 +5,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { type CallContext, Metadata, Status } from 'nice-grpc-common';
+import { createNotices } from '../../../../clients/typescript/src/deduplicator.js';
 import { describeMembers, toChange } from '../../../api/methods/members.js';
 import type { NodeRoute } from '../../../api/node-route.js';
 import { createServiceClient } from '../../../api/rpc-method.js';
@@ -16,7 +17,7 @@ import { type NodeServiceClient, NodeServiceDefinition } from '../../../gen/peer
 import type { LoopEvent } from '../../../gen/peerster/v1alpha/network.js';
 import { CaughtUpMarker } from '../../../node/control/caught-up-marker.js';
 import type { NodeControl, ReadonlyNodeControl } from '../../../node/control/node-control.js';
-import { peekEntry, type VisibleEntry } from '../../../node/log-reader.js';
+import { isTruncated, peekEntry, type VisibleEntry } from '../../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
@@ -45,6 +46,8 @@ export class DirectFeed implements ApplicationFeed {
   private readonly closeController = new AbortController();
   private readonly context: ServiceContext<ReadonlyNodeControl>;
   private position: number;
+  /** The unread entry that reports a truncated log, if any. */
+  private readonly notices: EventPayload[];
   private readonly marker: CaughtUpMarker;
   /** Unread member events with their times. A snapshot is created when it is read, and replaces an overflowing queue. */
   private readonly memberEvents: { readonly at: number; readonly read: () => EventPayload }[] = [];
@@ -55,12 +58,21 @@ export class DirectFeed implements ApplicationFeed {
     const source = external === undefined ? (control as NodeControl) : createExternalNodeControl(engine, external);
     this.context = new ServiceContext(source, VERSION, this.closeController.signal);
     this.position = this.context.log.oldest;
+    this.notices = createNotices({ truncated: isTruncated(this.context.log) }).map((value) => ({
+      $case: 'message',
+      value,
+    }));
     this.marker = new CaughtUpMarker(source);
     if (control !== undefined) this.followMembers(control);
   }
 
   isReady(): boolean {
-    return this.memberEvents.length > 0 || this.peekEntry() !== undefined || this.marker.isDue(this.position);
+    return (
+      this.notices.length > 0 ||
+      this.memberEvents.length > 0 ||
+      this.peekEntry() !== undefined ||
+      this.marker.isDue(this.position)
+    );
   }
 
   take(): EventPayload {
@@ -69,6 +81,7 @@ export class DirectFeed implements ApplicationFeed {
       this.memberEvents.shift();
       return memberEvent.read();
     }
+    if (this.notices.length > 0) return this.notices.shift() as EventPayload;
     if (this.marker.isDue(this.position)) {
       this.marker.close();
       return { $case: 'caughtUp', value: {} };
@@ -234,9 +247,15 @@ export class StreamFeed implements ApplicationFeed {
   }
 
   private async readMessages(client: NodeServiceClient): Promise<void> {
-    for await (const { event } of client.watchRumors({ fromBeginning: true, reportCaughtUp: true }))
+    for await (const { event } of client.watchRumors({
+      fromBeginning: true,
+      reportCaughtUp: true,
+      ignoreFullDisk: true,
+    }))
       if (event?.$case === 'batch')
         await this.enqueue(event.value.messages.map((value) => ({ $case: 'message', value })));
+      else if (event?.$case === 'subscribed')
+        await this.enqueue(createNotices(event.value).map((value) => ({ $case: 'message', value })));
       else if (event?.$case === 'caughtUp') await this.enqueue([event]);
   }
 

@@ -12,6 +12,7 @@ import grpc
 
 from peerster._clock import monotonic_ns
 from peerster._deadline import Deadline
+from peerster._resume import watch_entries
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, Stream
 from peerster.aio._grpc import DuplexStream, Future, wait_for_any
 from peerster.aio.network import Network
@@ -183,13 +184,13 @@ class NodeSource:
             self._watch_log()
 
     def _watch_log(self) -> None:
-        request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True)
+        request = pb.WatchRumorsRequest(from_beginning=True, report_caught_up=True, ignore_full_disk=True)
         self._streams.append(Stream.open(self._node.rpc.WatchRumors, request, self._node._metadata))
 
     def _accept(self, response: pb.WatchRumorsResponse | pb.WatchMembersResponse) -> None:
         event = partial(npb.LoopEvent, task_id=self._task_id)
         if isinstance(response, pb.WatchRumorsResponse):
-            self._backlog += [event(message=message) for message in response.batch.messages]
+            self._backlog += [event(message=message) for message in watch_entries(response)]
             if response.HasField("caught_up"):
                 self._backlog.append(event(caught_up=response.caught_up))
         elif response.HasField("snapshot"):

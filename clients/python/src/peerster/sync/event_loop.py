@@ -88,7 +88,8 @@ class Application:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
 
         A handler that is registered at the start receives the log from the beginning, so the application can rebuild
-        its state after a restart. A gap has no payload, and its ``gap`` attribute is not None.
+        its state after a restart. A gap has no payload, and its ``gap`` attribute is not None. If retention has deleted
+        the beginning of the log, the first entry has the kind ``MessageKind.TRUNCATED``, whatever the topic.
 
         Args:
             handler: A function that takes a ``Message``.
@@ -549,7 +550,8 @@ def _tunneled_methods(network: Network) -> dict[object, Any]:
 
 
 def _selects(subscription: _Subscription, event: pb.LoopEvent) -> bool:
-    return subscription.topic in (None, event.message.topic) or event.message.HasField("gap")
+    is_notice = event.message.HasField("gap") or event.message.kind == node_pb2.MESSAGE_KIND_TRUNCATED
+    return is_notice or subscription.topic in (None, event.message.topic)
 
 
 def _describe(role: str, function: Any, app: Application | None) -> str:
