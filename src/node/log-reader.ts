@@ -72,7 +72,7 @@ export interface EntryFilter {
 
 /** Returns an entry that needs no waiting, or undefined if users must not see it. Throws like `MessageLog.at`. */
 export function readEntry(log: MessageLog, position: number): VisibleEntry | undefined {
-  return toVisible(log.read(position) ?? log.at(position), position);
+  return toVisible(log.at(position), position);
 }
 
 /** Returns whether retention may have deleted an entry that a reader of the whole log would have received. */

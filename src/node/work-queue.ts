@@ -21,7 +21,7 @@ export class WorkQueue {
           this.spentMs += result.bytes / OUTPUT_BYTES_PER_MS;
           resolve(result);
         } catch (error) {
-          reject(error as Error);
+          reject(error instanceof Error ? error : new Error(String(error)));
         }
         this.spentMs += performance.now() - startedAt;
         if (this.spentMs >= BUDGET_MS) setImmediate(() => this.resume());

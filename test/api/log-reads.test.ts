@@ -30,13 +30,13 @@ async function start(count: number, log = new MessageLog()) {
 function slowDown(log: MessageLog): void {
   let loaded = -1;
   const read = log.read.bind(log);
-  log.read = (position) => (position === loaded ? read(position) : undefined);
+  log.read = (position, mode) => (position === loaded || mode === 'inspection' ? read(position) : undefined);
   log.whenReadable = (position, callback) => {
-    void setImmediate().then(() => {
+    const load = globalThis.setImmediate(() => {
       loaded = position;
       callback();
     });
-    return () => {};
+    return () => clearImmediate(load);
   };
 }
 
@@ -78,7 +78,7 @@ test('deleted messages that a filter excludes neither expire a token nor truncat
   const { resumeToken } = await client.listMessages({});
   for (let i = 0; i < 40; i++) control.accept('bob', 'x');
   control.accept('cid', 'wanted', undefined, 'private');
-  for (const filter of [{ kind: MessageKind.MESSAGE_KIND_PRIVATE }, { conversation: 'cid' }]) {
+  for (const filter of [{ kind: MessageKind.MESSAGE_KIND_PRIVATE }, { conversation: 'cid' }, { origin: 'cid' }]) {
     expect((await client.listMessages({ filter })).truncated).toBeUndefined();
     expect((await client.listMessages({ filter, pageToken: resumeToken })).messages).toHaveLength(1);
     expect(await collect(stepReader(client.watchRumors({ filter, resumeToken })), 1)).toHaveLength(1);

@@ -51,7 +51,8 @@ test('watchers read each log entry once per filter, and receive only the message
     [1, 3],
     [2],
   ]);
-  expect(at.mock.calls.filter(([position]) => position === 0)).toHaveLength(3);
+  // Two of the three filters select the first entry.
+  expect(at.mock.calls.filter(([position, mode]) => position === 0 && mode === undefined)).toHaveLength(2);
 });
 
 test('a watcher does not receive a shared response that lacks newer messages', async () => {

@@ -101,11 +101,8 @@ export class InvariantChecker {
     const node = network.node(index);
     const state = this.stateOf(index, node);
     if (state.position < node.log.oldest) skipEvicted(node, state);
-    for (; state.position < node.log.next; state.position++) {
-      const entry = node.log.read(state.position, 'inspection');
-      if (entry === undefined) return; // The check continues after a later step, when the entry has been loaded.
-      this.checkEntry(node, state, entry, network.now);
-    }
+    for (; state.position < node.log.next; state.position++)
+      this.checkEntry(node, state, node.log.at(state.position), network.now);
     if (node.vectorVersion === state.version) return;
     state.version = node.vectorVersion;
     for (const { identifier, nextId } of node.vector()) this.checkNext(node, state, identifier, nextId, network.now);

@@ -499,11 +499,7 @@ export abstract class Simulator implements Outbox {
       this.observers.wantsAccepted && position < log.next;
       position++
     ) {
-      const entry = evicted?.[position - first] ?? log.read(position, 'inspection');
-      if (entry === undefined) {
-        node.reportedPosition = position; // A later step continues here.
-        return;
-      }
+      const entry = evicted?.[position - first] ?? log.at(position);
       const { receivedFrom, at } = entry;
       const { kind, origin, id, firstId } = summarize(entry);
       const content = receivedFrom === undefined && entry.kind === 'message' ? entry.message.content : undefined;
@@ -518,9 +514,7 @@ export abstract class Simulator implements Outbox {
     const { core } = this.nodes.at(index);
     const firstIds = new Map(core.vector().map(({ identifier, nextId }) => [identifier, nextId]));
     for (let position = core.log.next - 1; position >= core.log.oldest; position--) {
-      const entry = core.log.read(position, 'inspection');
-      if (entry === undefined) continue;
-      const { kind, origin, firstId } = summarize(entry);
+      const { kind, origin, firstId } = summarize(core.log.at(position));
       if (kind === 'rumor' || kind === 'gap') firstIds.set(origin, firstId);
     }
     for (const [origin, id] of firstIds) if (id > 1) this.observers.onSkipped(this.now, index, origin, 1, id - 1);

@@ -145,7 +145,7 @@ function findContent(engine: Engine, { origin, id, source }: RumorRecord): Conte
   if (source === NO_NODE || engine.state(source) !== 'up') return undefined;
   return engine.control(source)?.query(({ log }) => {
     for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
-      const stored = log.read(position);
+      const stored = log.read(position, 'inspection');
       if (stored === undefined) break;
       const entry = toVisible(stored, position);
       if (entry?.kind === 'rumor' && entry.id === id && entry.origin === origin) return entry.content;
