@@ -132,8 +132,8 @@ export const MUTANTS = [
   {
     name: 'only-copy-is-evicted-from-memory',
     file: 'src/core/delivery/backlog.ts',
-    find: 'own.holdFrom(firstKeptId, evicted);',
-    replace: '',
+    find: 'if (id < progress.replicatedEnd(own) || !progress.hasRecipient(own)) return false;',
+    replace: 'return false;',
     testFile: 'test/core/backlog.test.ts',
   },
   {

@@ -15,6 +15,7 @@ import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { RejoinAddress } from '../protocol/member.js';
+import { messageSize } from '../protocol/packet.js';
 import { type DurableEntry, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
 import type { DurableSegments, IndexedEntry, LogSegments, ReadMode, VolatileSegments } from './log-segments.js';
 import { DeletedKeys, keyOfKind, keyOfNode, keyOfTopic, type LogSelection, Selector } from './log-selection.js';
@@ -268,7 +269,9 @@ function selectsAll({ kind, origin, topic }: LogSelection): boolean {
 }
 
 function sizeOf(entries: readonly LogEntry[]): number {
-  return entries.reduce((sum, entry) => sum + summarize(entry).size, 0);
+  let sum = 0;
+  for (const entry of entries) if (entry.kind !== 'gap') sum += messageSize(entry.message);
+  return sum;
 }
 
 /** Limits on the entries that stay objects, because peers and watchers are likely to read them soon. */

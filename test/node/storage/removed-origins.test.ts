@@ -36,10 +36,13 @@ test('the state on disk stays bounded while origins come and go', { tags: ['slow
     }
     ann.close();
   }
-  const { state } = readLog(disk, { onStart() {}, onMessage() {} });
+  // A tombstone stays while the log retains a message of its origin.
+  let retained = 0;
+  const { state } = readLog(disk, { onStart() {}, onMessage: () => void retained++ });
+  expect(retained).toBeLessThan(state.position / 2);
   expect(state.position).toBeGreaterThan(500);
-  expect(state.nextIds.size).toBeLessThan(4 * capacity);
-  expect(state.metadata.size).toBeLessThan(4 * capacity);
+  expect(state.nextIds.size).toBeLessThan(4 * capacity + retained);
+  expect(state.metadata.size).toBeLessThan(4 * capacity + retained);
 });
 
 test('the horizon prevents a second delivery after a restart', () => {

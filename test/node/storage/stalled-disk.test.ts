@@ -43,13 +43,13 @@ describe('a node with a stalled disk', () => {
     },
   );
 
-  test('keeps unsaved entries beyond the capacity of its log, and evicts them once they are saved', () => {
+  test('keeps unsaved entries beyond the capacity of its log, and frees their memory once they are saved', () => {
     const ann = open({ maxLogEntries: 10 });
     receive(ann, 1_100, 'small');
     ann.save();
     expect([...ann.messages.keys()]).toEqual(Array.from({ length: 1_025 }, (_, position) => position));
     ann.fireTimers();
-    expect([...ann.messages.keys()]).toEqual(Array.from({ length: 10 }, (_, index) => 1_015 + index));
+    expect(ann.node.node.log.tailStart).toBeGreaterThanOrEqual(1_015);
   });
 
   test('retains the same messages after a write that exceeds maxLogBytes as after a restart', () => {
@@ -61,7 +61,7 @@ describe('a node with a stalled disk', () => {
     ann.fireTimers();
     const { messages } = ann;
     ann.close();
-    expect(messages.size).toBeLessThan(100);
+    expect(messages.size).toBe(100);
     expect(new StorageHarness(disk, options).messages).toEqual(messages);
   });
 

@@ -640,7 +640,8 @@ class SegmentList {
   isFull(bytes: number, snapshotBytes: number, endPosition: number, now: () => number): boolean {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
     const limit = Math.max(
-      MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes,
+      // A larger segment retains more origins, which enlarge the next snapshot. The retention size ends that cycle.
+      Math.min(MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes, Math.max(maxBytes, 2 * snapshotBytes)),
       Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS, this.completableBytes),
     );
     if (bytes >= limit) return true;

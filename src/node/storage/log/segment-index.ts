@@ -49,7 +49,8 @@ export class SegmentIndex {
     const { cells } = this;
     const slot = this.slots.get(origin) ?? this.addOrigin(origin);
     const row = this.count++;
-    cells[row * ROW_CELLS + LABEL] = ENTRY_KINDS.indexOf(kind) | (topicKey << 2) | (slot << SLOT_SHIFT);
+    cells[row * ROW_CELLS + LABEL] =
+      (kind === 'rumor' ? 0 : ENTRY_KINDS.indexOf(kind)) | (topicKey << 2) | (slot << SLOT_SHIFT);
     cells[row * ROW_CELLS + ID] = id;
     cells[row * ROW_CELLS + OFFSET] = offset;
     cells[row * ROW_CELLS + SIZE] = size;
@@ -119,7 +120,8 @@ export class SegmentIndex {
   /** Returns the last row with this rumor, if any. */
   find(origin: string, id: number): number | undefined {
     const slot = this.slots.get(origin);
-    const row = slot === undefined ? undefined : this.rowOf(slot, this.rankOf(slot, id + 1) - 1);
+    if (slot === undefined) return undefined;
+    const row = this.rowOf(slot, this.rankOf(slot, id + 1) - 1);
     return row !== undefined && this.cell(row, ID) === id ? row : undefined;
   }
 
@@ -138,14 +140,19 @@ export class SegmentIndex {
   /** Returns the number of a slot's rumors whose IDs are below `id`. Consecutive IDs need no search. */
   private rankOf(slot: number, id: number): number {
     const count = this.countOf(slot);
-    const guess = Math.min(count, count - 1 - (this.idOf(slot, count - 1) - id));
-    if (this.idOf(slot, guess - 1) < id && this.idOf(slot, guess) >= id) return guess;
-    return lowerBound(0, count, (rank) => this.idOf(slot, rank) < id);
+    const guess = count - 1 - (this.idOf(slot, count - 1) - id);
+    if (guess >= count) return count;
+    const isRight = guess > 0 && this.idOf(slot, guess) === id && this.idOf(slot, guess - 1) < id;
+    return isRight ? guess : this.searchRank(slot, id);
+  }
+
+  private searchRank(slot: number, id: number): number {
+    return lowerBound(0, this.countOf(slot), (rank) => this.idOf(slot, rank) < id);
   }
 
   private idOf(slot: number, rank: number): number {
     const row = this.rowOf(slot, rank);
-    return row === undefined ? Number.POSITIVE_INFINITY : this.cell(row, ID);
+    return row === undefined ? 0 : this.cell(row, ID);
   }
 
   private rowOf(slot: number, rank: number): number | undefined {

@@ -46,6 +46,10 @@ export abstract class SegmentReader<Summary extends SegmentSummary> implements L
   }
 
   locate(origin: string, id: number, mode: ReadMode): number | undefined {
+    // Most lookups are for new messages.
+    const { newest } = this.catalog;
+    const newRow = newest?.index?.find(origin, id);
+    if (newest !== undefined && newRow !== undefined) return newest.position + newRow;
     const extents = this.catalog.listExtents(origin, id, id);
     for (let at = extents.length - 1; at >= 0; at--) {
       const { segment } = extents[at] as Extent;
