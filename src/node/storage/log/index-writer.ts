@@ -9,8 +9,8 @@ import type { SegmentIndex } from './segment-index.js';
 
 /** Minimum interval between small writes. */
 const WRITE_INTERVAL_MS = 10;
-/** Number of pending rows, about 4 kB, that are written without regard to the interval. */
-const BATCH_ROWS = 512;
+/** Number of pending rows, about 64 kB, that are written without regard to the interval. */
+const BATCH_ROWS = 8_192;
 
 /** Schedules a callback, and returns a function that cancels it. */
 export type Scheduler = (ms: number, act: () => void) => () => void;

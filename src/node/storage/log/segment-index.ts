@@ -31,6 +31,7 @@ export class SegmentIndex {
   readonly origins: string[] = [];
   private readonly nodeKeys: number[] = [];
   private readonly slots = new Map<string, number>();
+  private lastSlot = 0;
   private cells = new Uint32Array(4 * ROW_CELLS);
   private details: Float64Array | undefined;
   /** For each slot, the rows of its rumors in ID order. `seal` concatenates the lists in `sealed`. */
@@ -45,9 +46,9 @@ export class SegmentIndex {
 
   /** Appends a row, and returns the slot of its origin. */
   add({ kind, origin, id, topicKey, offset, size, detail }: IndexRow): number {
-    if (this.count * ROW_CELLS === this.cells.length) this.resize(2 * this.count);
+    if (this.count * ROW_CELLS === this.cells.length) this.resize(4 * this.count);
     const { cells } = this;
-    const slot = this.slots.get(origin) ?? this.addOrigin(origin);
+    const slot = this.slotOf(origin) ?? this.addOrigin(origin);
     const row = this.count++;
     cells[row * ROW_CELLS + LABEL] =
       (kind === 'rumor' ? 0 : ENTRY_KINDS.indexOf(kind)) | (topicKey << 2) | (slot << SLOT_SHIFT);
@@ -119,7 +120,7 @@ export class SegmentIndex {
 
   /** Returns the last row with this rumor, if any. */
   find(origin: string, id: number): number | undefined {
-    const slot = this.slots.get(origin);
+    const slot = this.slotOf(origin);
     if (slot === undefined) return undefined;
     const row = this.rowOf(slot, this.rankOf(slot, id + 1) - 1);
     return row !== undefined && this.cell(row, ID) === id ? row : undefined;
@@ -127,13 +128,13 @@ export class SegmentIndex {
 
   /** Returns the row of an origin's first rumor whose ID is at least `id`, if any. */
   findFrom(origin: string, id: number): number | undefined {
-    const slot = this.slots.get(origin);
+    const slot = this.slotOf(origin);
     return slot === undefined ? undefined : this.rowOf(slot, this.rankOf(slot, id));
   }
 
   /** Returns the number of an origin's rumors whose IDs are at least `id`. */
   countFrom(origin: string, id: number): number {
-    const slot = this.slots.get(origin);
+    const slot = this.slotOf(origin);
     return slot === undefined ? 0 : this.countOf(slot) - this.rankOf(slot, id);
   }
 
@@ -168,6 +169,14 @@ export class SegmentIndex {
 
   private cell(row: number, column: number): number {
     return this.cells[row * ROW_CELLS + column] as number;
+  }
+
+  /** Consecutive calls usually have the same origin. */
+  private slotOf(origin: string): number | undefined {
+    if (this.origins[this.lastSlot] === origin) return this.lastSlot;
+    const slot = this.slots.get(origin);
+    this.lastSlot = slot ?? 0;
+    return slot;
   }
 
   private addOrigin(origin: string): number {
