@@ -188,10 +188,10 @@ describe('DiskSegments', () => {
   test('recognizes the retry of a request in a sealed segment after a restart', () => {
     const [disk, options] = [new TestLogDisk(), { ...SMALL, cluster: 'c' }];
     const publish = ({ node, storage }: StorageHarness, requestId: string): string => {
-      const { log, rumors, context } = node.node;
+      const { rumors, context } = node.node['parts'];
       const cluster = { publishedAt: context.now, requestId, requestIndex: 0, previous: undefined };
       rumors.issue([createContent('x'.repeat(5_000))], () => cluster);
-      return log.at(storage.segments.end - 1).kind;
+      return rumors.log.at(storage.segments.end - 1).kind;
     };
     const ann = new StorageHarness(disk, options);
     for (const id of range(1, 100)) publish(ann, `request ${id}`);

@@ -104,7 +104,7 @@ export class StorageHarness {
   }
 
   firstRetainedId(origin: string): number {
-    return this.node.node.rumors.find(origin)?.firstRetainedId ?? 1;
+    return this.node.node['parts'].rumors.find(origin)?.firstRetainedId ?? 1;
   }
 
   /** The messages that are visible to readers, by position. */
