@@ -88,7 +88,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   /** Steps to run when the paused node resumes. */
   private readonly deferredSteps: ((node: Node) => void)[] = [];
   /** Position of the oldest log entry when evictions were last recorded. */
-  private oldestRecorded: number;
+  private oldestRecorded = 0;
 
   constructor(private readonly parts: UdpNodeParts) {
     super();
@@ -110,7 +110,6 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     );
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
     if (parts.storedFiles !== undefined) void this.node.files;
-    this.oldestRecorded = this.endpoint.node.log.oldest;
     this.configuredPeers = this.makeConfiguredPeers();
     for (const { address, resolved } of parts.startupPeers) this.configuredPeers.track(address, resolved);
     parts.storage?.attach(this.makeStorageHost());
@@ -314,10 +313,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.stallLogger.check(this.clock.now());
   }
 
-  /** Records the messages that the log has evicted since the last flush. */
+  /** Records the messages that a log without a disk has evicted since the last flush. */
   private recordEvictions(): void {
     const { log, settings } = this.endpoint.node;
-    if (log.oldest <= this.oldestRecorded) return;
+    if (this.storage !== undefined || log.oldest <= this.oldestRecorded) return;
     const messages = log.end - log.oldest;
     const limit = messages >= memoryLimits(this.parts.memory, settings).logEntries ? 'logEntries' : 'logBytes';
     this.limits.record(limit, log.oldest - this.oldestRecorded, { messages });
