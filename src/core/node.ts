@@ -460,7 +460,7 @@ export class Node {
   }
 
   /** The origins and their rumors. */
-  get rumors(): Pick<RumorStore, 'losses' | 'listOriginsBeyondLog' | 'remove'> {
+  get rumors(): Pick<RumorStore, 'lostOwnIds' | 'setDamaged' | 'listOriginsBeyondLog' | 'remove'> {
     return this.parts.rumors;
   }
 
@@ -576,6 +576,11 @@ export class Node {
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
     this.broadcast.onPeerRemoved(peer, neighbor);
     this.membership?.overlay.onPeerRemoved(peer);
+  }
+
+  /** Called when rumors of an origin turn out to be damaged or lost. */
+  onRumorsMissing(origin: Origin): void {
+    this.broadcast.onRumorsMissing(origin);
   }
 
   /** Called before an origin is evicted or expires, so that its slot can be reused. */

@@ -129,6 +129,7 @@ export const GOSSIP_SCHEMA = {
     2: ['first_id', 'uint32'],
     3: ['next_id', 'uint32'],
     5: ['published_at', 'uint53'],
+    6: ['wanted_id', 'uint32'],
   },
   StatusRange: {
     1: ['after', 'text'],

@@ -82,6 +82,8 @@ export function isTruncated(log: MessageLog, filter: EntryFilter = {}): boolean 
 
 function matches(entry: VisibleEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
   if (topic !== undefined && entry.content !== undefined && entry.content.attributes.topic !== topic) return false;
+  // A damaged record without an ID may have been any private message of its origin.
+  if (entry.gap?.lastId === 0) return origin === undefined || nodeNameOf(entry.origin) === origin;
   if (kind !== undefined && entry.kind !== kind && !(kind === 'rumor' && entry.kind === 'gap')) return false;
   if (origin !== undefined && nodeNameOf(entry.origin) !== origin) return false;
   return conversation === undefined || entry.origin === conversation || entry.destination === conversation;

@@ -4,10 +4,10 @@ import { Origin } from '../../src/core/rumors/origin.js';
 
 /**
  * Returns how many times `act` calls a method. Tests use the count as a deterministic measure of CPU cost. A node calls
- * `Origin.sendableEnd` for each origin that it compares, and `Transfer.sentAt` for each rumor that it may send.
+ * `Origin.firstRetainedId` for each origin that it compares, and `Transfer.sentAt` for each rumor that it may send.
  */
-export function countCalls(method: 'sendableEnd' | 'sentAt', act: () => void): number {
-  const calls = method === 'sentAt' ? vi.spyOn(Transfer.prototype, method) : vi.spyOn(Origin.prototype, method);
+export function countCalls(method: 'firstRetainedId' | 'sentAt', act: () => void): number {
+  const calls = method === 'sentAt' ? vi.spyOn(Transfer.prototype, method) : vi.spyOn(Origin.prototype, method, 'get');
   act();
   const { length } = calls.mock.calls;
   calls.mockRestore();

@@ -42,7 +42,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       peers = [],
       nextOwnId,
       mayHaveLostData: isDoubtful = false,
-      losses,
+      lostOwnIds,
     } = state;
     this.restored = {
       nextIds,
@@ -54,7 +54,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       peers,
       nextOwnId,
       mayHaveLostData: isDoubtful,
-      losses,
+      lostOwnIds,
     };
     this.segments = new FakeSegments(start);
     for (const entry of entries) this.segments.append(entry);

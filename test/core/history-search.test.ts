@@ -28,7 +28,7 @@ function startSearch() {
     requestLink: ({ epoch }: { epoch: string }) => dialed.push(Number(epoch)),
     release: ignore,
   };
-  const searches = new HistorySearch(parts as unknown as NodeComponents, overlay as unknown as Overlay);
+  const searches = new HistorySearch(parts as unknown as NodeComponents, overlay as unknown as Overlay, () => true);
   const range = (firstId: number) => ({ origin: 'Ann', firstId, nextId: 1_000, publishedAt: undefined });
   const search = searches.start(range(1));
   const sweep = (): void => {

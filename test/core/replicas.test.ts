@@ -69,13 +69,13 @@ describe('ReceiptIssuer', () => {
     expect(receiptsOf(open().receive(a, ...rumors, receipt()))).toEqual([]);
   });
 
-  test.each([
-    ['skipped', { nextIds: new Map([['Ann', 3]]), entries: [rumorEntry('Ann', 3, 'z', a)] }],
-    ['lost', { losses: 'all' as const, entries: [rumorEntry('Ann', 1, 'x', a), rumorEntry('Ann', 3, 'z', a)] }],
-  ])('a node that has %s part of a batch does not confirm it', (_, state) => {
-    const node = open(new FakeDurableLog(state)).receive(a, receipt());
-    expect([node.node.nextId('Ann'), receiptsOf(node)]).toEqual([4, []]);
-  });
+  test.each([['skipped', { nextIds: new Map([['Ann', 3]]), entries: [rumorEntry('Ann', 3, 'z', a)] }]])(
+    'a node that has %s part of a batch does not confirm it',
+    (_, state) => {
+      const node = open(new FakeDurableLog(state)).receive(a, receipt());
+      expect([node.node.nextId('Ann'), receiptsOf(node)]).toEqual([4, []]);
+    },
+  );
 
   test('a node drops malformed receipts', () => {
     const node = open().receive(

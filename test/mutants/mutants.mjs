@@ -43,7 +43,7 @@ export const MUTANTS = [
   {
     name: 'lost-message-range-is-not-recorded',
     file: 'src/core/rumors/origin.ts',
-    find: 'this.lostRange = first < to ? { from: first, to } : undefined;',
+    find: '(this.holes ??= new Holes()).set(range, kind);\n    if (this.holes.list.length === 0) this.holes = undefined;',
     replace: '',
     testFile: 'test/core/lost-messages.test.ts',
   },

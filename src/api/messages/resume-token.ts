@@ -198,7 +198,7 @@ function checksumOfEntry(entry: LogEntry | undefined): number {
 
 /** A damaged record has no checksum, so that neither the damage nor a later repair invalidates a token. */
 function checksumOfGap(origin: string, { lastId, reason }: SkippedRange): number {
-  return (reason as string) === 'damaged' ? NO_CHECKSUM : checksumOf(origin, lastId, reason);
+  return reason === 'damaged' ? NO_CHECKSUM : checksumOf(origin, lastId, reason);
 }
 
 /** Number of characters or bytes of a payload that the checksum covers. */

@@ -142,7 +142,8 @@ function messageCells(message: NodeMessage, { kind }: MessageFilter, hasTopics: 
 function formatText({ text, data, gap }: NodeMessage): string {
   if (gap === undefined) return formatPayload(data ?? text);
   const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
-  const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : 'no longer available';
+  const loss = gap.reason === GapReason.GAP_REASON_DAMAGED ? 'damaged on disk' : 'no longer available';
+  const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : loss;
   return `[gap: skipped ${ids}, ${reason}]`;
 }
 

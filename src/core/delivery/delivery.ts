@@ -21,9 +21,9 @@ import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import { type DeliveryListener, Sender } from './sender.js';
-import { fullStatusFor, offerHistory, offerOldest, probeUnvalidatedPeer } from './statuses.js';
+import { fullStatusFor, type Gap, offerHistory, offerOldest, probeUnvalidatedPeer } from './statuses.js';
 import { StreamReceiver } from './stream-receiver.js';
-import { type Gap, MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
+import { MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
 
 /** Lets a dissemination strategy override the default repair actions for a Status. */
 export interface StatusPolicy {

@@ -19,15 +19,7 @@
 import type { Neighbor } from '../peers/neighbor.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
-import {
-  Capability,
-  DECLINED_ID,
-  type HistoryMessage,
-  historyPacket,
-  type IdRange,
-  MAX_HISTORY_RANGES,
-  type Status,
-} from '../protocol/packet.js';
+import { Capability, DECLINED_ID, type HistoryMessage, type IdRange, type Status } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
@@ -35,6 +27,7 @@ import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
 import type { DeclinedOrigins } from './declined-origins.js';
 import type { Delivery } from './delivery.js';
+import { historyRequest, sendHistory } from './statuses.js';
 
 /** The origins that a watch covers: those under which this node has published, or all origins. */
 type ProgressScope = 'own' | 'all';
@@ -236,11 +229,8 @@ export class ProgressTracker implements Timer {
 
   /** Asks a peer for its history offers. The query names the highest ID, so that the peer sends no rumors. */
   private queryHistory(names: readonly string[], peer: Peer): void {
-    const { context, vector } = this.parts;
-    const id = LIMITS.maxRumorId;
-    const ranges = names.map((origin) => ({ origin, firstId: id, nextId: id, publishedAt: undefined }));
-    for (let at = 0; at < ranges.length; at += MAX_HISTORY_RANGES)
-      context.outbox.send(historyPacket('query', ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities), peer);
+    const requests = names.map((origin) => historyRequest(origin, LIMITS.maxRumorId));
+    sendHistory(this.parts, 'query', requests, peer);
   }
 
   /** Polls a neighbor about the backlog, if there is one, because fingerprints do not show which rumors it has. */

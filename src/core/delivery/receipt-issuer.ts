@@ -35,16 +35,12 @@ export class ReceiptIssuer {
     });
   }
 
-  /**
-   * Returns whether this node has all messages of a range. An origin's retained IDs are contiguous, so it is enough to
-   * compare both ends, unless messages between them were lost from a damaged log.
-   */
+  /** Returns whether this node has all messages of a range. Without a hole, it is enough to compare both ends. */
   private has({ origin: name, firstId, lastId, digest }: MessageRange): boolean {
     const origin = this.parts.rumors.find(name);
     const [first, last] = [origin?.get(firstId)?.content, origin?.get(lastId)?.content];
     if (first === undefined || last === undefined) return false;
-    const lost = origin?.lostRange;
-    if (lost !== undefined && Math.max(lost.from, firstId + 1) < Math.min(lost.to, lastId)) return false;
+    if (origin?.holes?.overlaps({ from: firstId, to: lastId })) return false;
     return rangeDigest(first, last) === digest;
   }
 }

@@ -19,13 +19,13 @@ import { INITIAL_WINDOW_BYTES } from '../peers/congestion.js';
 import { LoadMeter, Pacer } from '../peers/meters.js';
 import { Session, type Transfer } from '../peers/session.js';
 import { STANDARD_BUNDLE_BYTES } from '../protocol/limits.js';
-import { Capability, type Rumor } from '../protocol/packet.js';
+import { Capability, type Rumor, routeRumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
-import { endOfSendableRange, probeUnvalidatedPeer } from './statuses.js';
+import { probeUnvalidatedPeer, sendableRange } from './statuses.js';
 import { Stream, type StreamCause, type StreamListener } from './stream.js';
 
 /** The callbacks through which the delivery layer consults the dissemination strategy. */
@@ -273,8 +273,8 @@ export class Sender implements Timer, StreamListener {
     const { now } = this.parts.context;
     const { origin } = transfer;
     if (this.isServedByOthers(session, origin) || this.isSuspended(session, transfer)) return true;
-    const end = endOfSendableRange(this.parts, origin, nextId, session.peer);
-    if (nextId >= end || nextId < origin.firstRetainedId) return false;
+    const { from, to: end } = sendableRange(this.parts, origin, nextId, session.peer);
+    if (nextId >= end || nextId < from) return false;
     const lostBefore = now - this.retransmitTimeout(session);
     for (let id = nextId; id < end; id++) {
       const sentAt = transfer.sentAt(id);
@@ -285,7 +285,8 @@ export class Sender implements Timer, StreamListener {
         session.isWaitingForPacer = true;
         break;
       }
-      const rumor = origin.get(id);
+      // The range includes an abandoned message only if the peer needs a placeholder.
+      const rumor = origin.holes?.find(id)?.kind === 'abandoned' ? routeRumor(origin.name, id) : origin.get(id);
       // The rumor is being read from disk. Try again shortly, in the same way as after a pause for the rate limit.
       if (rumor === undefined) session.isWaitingForPacer = true;
       if (rumor === undefined || !this.monger(session, origin, rumor)) break;

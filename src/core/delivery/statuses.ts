@@ -4,8 +4,10 @@ import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
 import {
   Capability,
+  type HistoryMessage,
   type HistoryRange,
   historyPacket,
+  type IdRange,
   MAX_HISTORY_RANGES,
   type Rumor,
   type Status,
@@ -33,49 +35,69 @@ export function challengeStatusFor(parts: NodeComponents, peer: Peer): StatusCon
   return challenge === undefined ? { kind: 'poll', status } : { kind: 'challenge', challenge, status };
 }
 
-/**
- * Returns the end (exclusive) of the range of rumor IDs that can be sent to a peer. The range starts at `from`, the
- * first ID of the origin that the peer is missing.
- */
-export function endOfSendableRange({ mode }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
-  return Math.min(mode.nextIdFor(peer, origin), origin.sendableEnd(from));
+/** An origin on which a peer is behind, and the first ID that the peer is missing. */
+export interface Gap {
+  readonly origin: Origin;
+  readonly from: number;
+}
+
+/** Returns the first unbroken range of IDs that can be sent to a peer and ends after `wantedId`, or else the last one. */
+export function sendableRange({ mode, peers }: NodeComponents, origin: Origin, wantedId: number, peer: Peer): IdRange {
+  const retained = { from: origin.firstRetainedId, to: mode.nextIdFor(peer, origin) };
+  if (origin.holes === undefined) return retained;
+  const canSkip = peers.hasCapability(peer, Capability.history) || !peers.areCapabilitiesKnown(peer);
+  return origin.holes.findRange(
+    retained,
+    wantedId,
+    origin.sendsPlaceholders ? (canSkip ? ['lost'] : ['lost', 'abandoned']) : [],
+  );
 }
 
 /** Returns the IDs of an origin that this node can send to a peer that wants the rumors from `wantedId` on. */
 export function describeHistory(parts: NodeComponents, name: string, wantedId: number, peer: Peer): HistoryRange {
   const origin = parts.rumors.find(name);
-  const firstId = origin?.firstRetainedId ?? 1;
-  const end = origin === undefined ? 1 : endOfSendableRange(parts, origin, Math.max(firstId, wantedId), peer);
+  const { from, to } = origin === undefined ? { from: 1, to: 1 } : sendableRange(parts, origin, wantedId, peer);
   const publishedAt = origin && parts.mode.publishedAtOf?.(origin);
-  return { origin: name, firstId, nextId: Math.max(firstId, end), publishedAt };
+  return { origin: name, firstId: from, nextId: Math.max(from, to), publishedAt, ...(origin?.holes && { wantedId }) };
+}
+
+export function covers({ firstId, nextId }: HistoryRange, id: number): boolean {
+  return firstId <= id && id < nextId;
+}
+
+/** Returns whether an offer shows what its sender has from `id` on. The answer for another ID may omit a range. */
+export function describes({ wantedId, firstId, nextId }: HistoryRange, id: number): boolean {
+  return wantedId === undefined || wantedId === id || (Math.min(wantedId, firstId) <= id && id < nextId);
 }
 
 /**
- * Tells a peer where this node's history starts, for origins whose discarded rumors the peer is missing (H1). If there
+ * Tells a peer where this node's history continues, for origins whose next rumor this node cannot send (H1). If there
  * are too many origins for one packet, a random run of them is chosen.
  */
-export function offerHistory(parts: NodeComponents, origins: readonly Origin[], peer: Peer): void {
-  const { context, peers, vector } = parts;
-  if (!peers.hasCapability(peer, Capability.history)) return;
-  const first = origins.length > MAX_HISTORY_RANGES ? context.random.below(origins.length) : 0;
-  const ranges = Array.from({ length: Math.min(origins.length, MAX_HISTORY_RANGES) }, (_, step) =>
-    describeHistory(parts, (origins[(first + step) % origins.length] as Origin).name, 1, peer),
-  );
-  context.outbox.send(historyPacket('offer', ranges, vector.capabilities), peer);
+export function offerHistory(parts: NodeComponents, gaps: readonly Gap[], peer: Peer): void {
+  if (!parts.peers.hasCapability(peer, Capability.history)) return;
+  const first = gaps.length > MAX_HISTORY_RANGES ? parts.context.random.below(gaps.length) : 0;
+  const ranges = Array.from({ length: Math.min(gaps.length, MAX_HISTORY_RANGES) }, (_, step) => {
+    const { origin, from } = gaps[(first + step) % gaps.length] as Gap;
+    return describeHistory(parts, origin.name, from, peer);
+  });
+  sendHistory(parts, 'offer', ranges, peer);
 }
 
-/** Asks a peer for the rumors of these origins from their first lost IDs on, or else from their next IDs on (H2). */
-export function queryLostRumors(
+/** Returns the entry of a query or a fetch that asks for an origin's rumors from `id` on (H2). */
+export function historyRequest(origin: string, id: number): HistoryRange {
+  return { origin, firstId: id, nextId: id, publishedAt: undefined };
+}
+
+/** Sends ranges in as many packets as necessary. */
+export function sendHistory(
   { context, vector }: NodeComponents,
-  origins: readonly Pick<Origin, 'name' | 'lostRange' | 'nextId'>[],
-  peer: Peer,
+  kind: HistoryMessage['kind'],
+  ranges: readonly HistoryRange[],
+  to: Peer,
 ): void {
-  const ranges = origins.map(({ name, lostRange, nextId }): HistoryRange => {
-    const firstId = lostRange?.from ?? nextId;
-    return { origin: name, firstId, nextId: firstId, publishedAt: undefined };
-  });
   for (let at = 0; at < ranges.length; at += MAX_HISTORY_RANGES)
-    context.outbox.send(historyPacket('query', ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities), peer);
+    context.outbox.send(historyPacket(kind, ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities), to);
 }
 
 /**

@@ -30,12 +30,16 @@ import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
-import { endOfSendableRange, offerHistory } from './statuses.js';
+import { LogOrder } from './log-order.js';
+import { offerHistory, sendableRange } from './statuses.js';
 
 /** Maximum number of origins that wait for a cursor. Further origins are added after the neighbor's next Status. */
 const MAX_WAITING_ORIGINS = 4_096;
 /** Number of congestion windows that the unsent rumors of the cursors may fill before further origins have to wait. */
 const ADMITTED_WINDOWS = 4;
+const MAX_CURSORS = 1_024;
+/** Number of missing rumors from which an origin's grant is worth requesting even if the window has no room. */
+const MIN_LONG_HISTORY_IDS = 32;
 /** Size that is assumed for a rumor that is not in memory. */
 const ASSUMED_RUMOR_BYTES = 200;
 /** Minimum number of bytes between two checkpoints. With a large window, there are four checkpoints per window. */
@@ -69,6 +73,7 @@ class Cursor {
   pauses = 0;
   /** Number of times that the rumor `peerNextId` has been lost. */
   losses = 0;
+  hasSent = false;
 
   constructor(
     readonly origin: Origin,
@@ -130,8 +135,9 @@ export interface StreamListener {
 /** The stream of rumors to one neighbor. `flush` does the sending, at the end of each event-loop iteration. */
 export class Stream implements Timer {
   private readonly cursors = new Map<Origin, Cursor>();
-  /** The ranges that wait for a cursor (see `admitWaiting`). */
-  private readonly waiting = new Map<Origin, IdRange>();
+  /** The ranges that wait for a cursor (see `admitWaiting`), with the log positions at which they start. */
+  private readonly waiting = new Map<Origin, IdRange & { readonly position: number }>();
+  private readonly order: LogOrder;
   /** The spans that the next checkpoint must list, and the size of the new ones among them. */
   private unlisted: Span[] = [];
   private unlistedBytes = 0;
@@ -152,6 +158,7 @@ export class Stream implements Timer {
     private nextNumber: number,
   ) {
     this.usedAt = parts.context.now;
+    this.order = new LogOrder(parts.rumors);
     this.rtt = new RoundTripTime(parts.settings.initialRetransmitTimeout);
     this.congestion = new CongestionController(this.rtt);
   }
@@ -164,8 +171,12 @@ export class Stream implements Timer {
     const { now } = context;
     if (this.unanswered.length === 0) this.usedAt = now;
     let cursor = this.cursors.get(origin);
+    const waiting = this.waiting.get(origin);
+    if (waiting !== undefined && waiting.position >= 0 && cause !== 'repair')
+      return void this.waiting.set(origin, { ...waiting, to });
     if (cursor === undefined && cause === 'repair') {
-      if (this.waiting.size < MAX_WAITING_ORIGINS) this.waiting.set(origin, { from, to });
+      if (this.waiting.size < MAX_WAITING_ORIGINS)
+        this.waiting.set(origin, { from, to, position: this.order.positionOf(origin, from) });
       return;
     }
     if (cursor === undefined) {
@@ -212,18 +223,10 @@ export class Stream implements Timer {
     const { now, timers } = this.parts.context;
     const abandonAt = this.usedAt + this.idleTimeout;
     if (now >= abandonAt) return false;
-    this.admitWaiting();
     let wakeAt = abandonAt;
-    for (const cursor of [...this.cursors.values()]) {
-      if (!cursor.hasUnsent || now >= cursor.grantedUntil) continue;
-      wakeAt = Math.min(wakeAt, this.sendUnsent(cursor));
-      if (this.congestion.readyAt <= now) continue;
-      // The other origins go first next time.
-      if (this.cursors.delete(cursor.origin)) this.cursors.set(cursor.origin, cursor);
-      this.congestion.onBlocked(now);
-      wakeAt = Math.min(wakeAt, this.congestion.readyAt);
-      break;
-    }
+    this.advanceOrder();
+    do wakeAt = Math.min(wakeAt, this.sendDue());
+    while (this.congestion.readyAt <= now && this.advanceOrder());
     if (now >= this.probeAt) this.probe();
     // Only a report can open a full window. While one is due, a further checkpoint would just fragment the window.
     const isStuck = this.congestion.readyAt === Number.POSITIVE_INFINITY && this.unanswered.length === 0;
@@ -236,21 +239,65 @@ export class Stream implements Timer {
     return IDLE_TIMEOUT_FACTOR * Math.max(this.parts.settings.ackTimeout, this.rtt.smoothed);
   }
 
+  /** Sends the rumors that the log order allows. Returns the time at which to continue. */
+  private sendDue(): number {
+    const { now } = this.parts.context;
+    let wakeAt = Number.POSITIVE_INFINITY;
+    this.admitWaiting();
+    for (const cursor of [...this.cursors.values()]) {
+      if (!cursor.hasUnsent || now >= cursor.grantedUntil) continue;
+      wakeAt = Math.min(wakeAt, this.sendUnsent(cursor));
+      if (this.congestion.readyAt <= now) continue;
+      // The other origins go first next time.
+      if (this.cursors.delete(cursor.origin)) this.cursors.set(cursor.origin, cursor);
+      this.congestion.onBlocked(now);
+      return Math.min(wakeAt, this.congestion.readyAt);
+    }
+    return wakeAt;
+  }
+
   /**
-   * Opens cursors until they have enough rumors to fill the window. Further cursors would only share the same bandwidth,
-   * and each would have to renew its grant and keep other neighbors from sending its origin.
+   * Moves the log order to the oldest unsent rumor, and returns whether it has moved. A stream that is in the middle of
+   * no origin also waits for the origins that another node is supplying, so that it does not get far ahead of that node.
+   */
+  private advanceOrder(): boolean {
+    const { context, settings } = this.parts;
+    const unsent = [...this.cursors.values()].filter((cursor) => cursor.hasUnsent && this.positionOf(cursor) >= 0);
+    const isActive = ({ pauses, grantedUntil }: Cursor): boolean => pauses === 0 || context.now < grantedUntil;
+    const isBusy = unsent.some((cursor) => cursor.hasSent && isActive(cursor));
+    const positions = unsent
+      .filter((cursor) => isActive(cursor) || (!isBusy && context.now - cursor.progressAt < 2 * settings.ackTimeout))
+      .map((cursor) => (isActive(cursor) ? this.positionOf(cursor) : this.order.leadOver(this.positionOf(cursor))));
+    if (this.cursors.size < MAX_CURSORS) for (const { position } of this.waiting.values()) positions.push(position);
+    return this.order.advance(positions);
+  }
+
+  private positionOf({ origin, lost, next }: Cursor): number {
+    return this.order.positionOf(origin, lost[0]?.from ?? next);
+  }
+
+  /**
+   * Opens cursors in log order until they have enough rumors to fill the window. Further cursors would only share the
+   * same bandwidth, and each would have to renew its grant. Long origins that are due need no room, because several
+   * neighbors would each read their whole log if they divided interleaved origins among them.
    */
   private admitWaiting(): void {
     if (this.waiting.size === 0) return;
+    const { cursors, order } = this;
     let room = ADMITTED_WINDOWS * this.congestion.window;
-    for (const cursor of this.cursors.values())
-      if (cursor.isDone) this.cursors.delete(cursor.origin);
-      else if (cursor.pauses === 0) room -= this.estimateShare(cursor);
-    for (const [origin, { from, to }] of this.waiting) {
-      if (this.cursors.size >= MAX_CHECKPOINT_ENTRIES || room <= 0) return;
+    let laterBytes = 0;
+    for (const cursor of cursors.values())
+      if (cursor.isDone) cursors.delete(cursor.origin);
+      else if (cursor.pauses === 0 && order.isDue(this.positionOf(cursor))) room -= this.estimateShare(cursor);
+      else if (cursor.pauses === 0) laterBytes += this.estimateShare(cursor);
+    const next = [...this.waiting].filter(([, { position }]) => order.isDueSoon(position));
+    for (const [origin, { from, to, position }] of next.sort(([, a], [, b]) => a.position - b.position)) {
+      const isDue = order.isDue(position);
+      const hasRoom = room > (isDue ? 0 : laterBytes);
+      if (cursors.size >= MAX_CURSORS || !(hasRoom || (isDue && to - from >= MIN_LONG_HISTORY_IDS))) continue;
       this.waiting.delete(origin);
       const cursor = new Cursor(origin, from, to, this.parts.context.now);
-      this.cursors.set(origin, cursor);
+      cursors.set(origin, cursor);
       room -= this.estimateShare(cursor);
     }
   }
@@ -273,10 +320,16 @@ export class Stream implements Timer {
     while (this.congestion.readyAt <= now && (cursor.lost.length > 0 || cursor.next < end)) {
       const [lost] = cursor.lost;
       const id = lost?.from ?? cursor.next;
+      if (!this.order.isDue(this.positionOf(cursor))) {
+        // Waiting for other origins is no reason to abandon the cursor.
+        cursor.progressAt = now;
+        break;
+      }
       const rumor = origin.get(id);
-      if (rumor === undefined && id >= origin.firstRetainedId) return now + DISK_RETRY_MS;
+      if (rumor === undefined && id >= origin.firstRetainedId && origin.holes?.find(id) === undefined)
+        return now + DISK_RETRY_MS;
       if (rumor === undefined) {
-        // The rumor has been evicted. The next report shows whether the neighbor still needs it.
+        // The rumor has been deleted or damaged. The next report shows whether the neighbor still needs it.
         this.pause(cursor);
         break;
       }
@@ -303,6 +356,8 @@ export class Stream implements Timer {
     const last = this.unlisted.at(-1);
     const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0;
     this.congestion.onSent(bytes, sentAt);
+    this.order.onSent(bytes);
+    cursor.hasSent = true;
     if (isContinued && id - last.from < MAX_SPAN_IDS && cursor.spans.has(last)) {
       last.to++;
       last.bytes += bytes;
@@ -428,12 +483,13 @@ export class Stream implements Timer {
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
     cursor.next = Math.max(cursor.next, nextId);
-    cursor.end = Math.min(cursor.end, endOfSendableRange(this.parts, origin, nextId, this.peer));
+    const sendable = sendableRange(this.parts, origin, nextId, this.peer);
+    cursor.end = Math.min(cursor.end, sendable.to);
     cursor.lost = cursor.lost
       .filter(({ to }) => to > nextId)
       .map(({ from, to }) => ({ from: Math.max(from, nextId), to }));
-    if (nextId < origin.firstRetainedId) offerHistory(this.parts, [origin], this.peer);
-    if (nextId < origin.firstRetainedId || (!cursor.isDone && now - cursor.progressAt > this.idleTimeout))
+    if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.peer);
+    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.idleTimeout))
       return this.remove(origin);
     if (isRefused || cursor.losses >= MAX_QUICK_RETRIES) return this.pause(cursor);
     cursor.grantedUntil = now + settings.ackTimeout;

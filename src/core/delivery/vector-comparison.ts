@@ -8,13 +8,7 @@ import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
 import type { DeclinedOrigins } from './declined-origins.js';
-import { endOfSendableRange } from './statuses.js';
-
-/** An origin on which a peer is behind, and the first ID that the peer is missing. */
-export interface Gap {
-  readonly origin: Origin;
-  readonly from: number;
-}
+import { type Gap, sendableRange } from './statuses.js';
 
 /** The differences between a peer's version vector and this node's version vector. */
 export class VectorComparison {
@@ -25,7 +19,7 @@ export class VectorComparison {
   /** The origins for which the peer is missing rumors. Origins that appear in the peer's Status come first. */
   readonly behind: Gap[] = [];
   /** The origins for which the peer is missing rumors that this node has discarded, or undefined if there are none. */
-  discarded: Origin[] | undefined = undefined;
+  discarded: Gap[] | undefined = undefined;
   /** Index in `behind` of the first origin that the Status does not list. */
   readonly unlistedFrom: number;
   /** Total number of rumors that the peer is missing. */
@@ -87,8 +81,9 @@ export class VectorComparison {
   }
 
   private addBehind(origin: Origin, from: number): void {
-    if (from < origin.firstRetainedId) return void (this.discarded ??= []).push(origin);
-    const count = endOfSendableRange(this.parts, origin, from, this.from) - from;
+    const sendable = sendableRange(this.parts, origin, from, this.from);
+    if (from < sendable.from) return void (this.discarded ??= []).push({ origin, from });
+    const count = sendable.to - from;
     if (count <= 0) return;
     this.behind.push({ origin, from });
     this.behindCount += count;

@@ -8,10 +8,10 @@
 // left. A large version vector is compared by fingerprints instead (reconciliation.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
-import { fullStatusFor, queryLostRumors } from '../delivery/statuses.js';
+import { fullStatusFor } from '../delivery/statuses.js';
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
-import { Capability } from '../protocol/packet.js';
+import { Capability, type Status } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Dissemination } from './dissemination.js';
 import type { Reconciliation } from './reconciliation.js';
@@ -48,7 +48,7 @@ export class AntiEntropy implements Timer {
     const silentPeer = dissemination?.delivery.findSilentPeer();
     // Skip the exchange if the strategy has already sent the vector in this period, unless lost messages need repair.
     const canSkip =
-      this.parts.rumors.losses === undefined && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
+      this.node.holeRepair?.isActive !== true && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
     if (canSkip) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
     const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;
     if (silentPeer !== undefined && silentPeer !== peer) this.sendVector(silentPeer);
@@ -61,24 +61,19 @@ export class AntiEntropy implements Timer {
    * Sends the version vector to a peer. If the vector is large and the peer supports fingerprints, sends only the
    * fingerprint.
    *
-   * If messages have been lost from the log, this method also requests them from the peer. A peer without
-   * `Capability.bundles` cannot read partial vectors, so it receives one full vector that also serves as the request.
+   * If the peer cannot answer history queries, the vector also requests the messages that are missing from the log.
    */
   sendVector(peer: Peer): void {
-    const { context, peers, vector, rumors } = this.parts;
+    const { context, peers, vector } = this.parts;
     if (peers.sendBudgetFor(peer) < MAX_PROBE_BYTES) return;
-    const lost = rumors.pickOriginsToRepair();
+    const request = peers.hasCapability(peer, Capability.history)
+      ? undefined
+      : this.node.holeRepair?.createRewoundStatus(peer);
     const supportsPartial = peers.hasCapability(peer, Capability.bundles);
     if (supportsPartial && this.prefersFingerprint) this.node.reconciliation.start(peer);
-    else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
+    else if (supportsPartial || request === undefined) context.outbox.send(fullStatusFor(this.parts, peer), peer);
     if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfStatusesAreLost(peer);
-    if (lost.length === 0) return;
-    // A stream would skip the lost rumors, because their IDs are below this node's next ID. A query is served directly.
-    if (peers.hasCapability(peer, Capability.history)) return queryLostRumors(this.parts, lost, peer);
-    const request = supportsPartial
-      ? vector.withEntries(lost.map(({ want }) => want))
-      : fullStatusFor(this.parts, peer, lost);
-    context.outbox.send(rumors.rewindToLostIds(request), peer);
+    if (request !== undefined) context.outbox.send(request, peer);
   }
 
   /** Whether to send a fingerprint instead of the version vector, if the peer supports fingerprints. */
@@ -112,6 +107,7 @@ interface AntiEntropyHost {
   /** The dissemination strategy, or undefined if the node has not needed it yet. */
   readonly dissemination: Dissemination | undefined;
   readonly reconciliation: Reconciliation;
+  readonly holeRepair?: { readonly isActive: boolean; createRewoundStatus(peer: Peer): Status | undefined };
   /** Undefined if membership is disabled. */
   readonly membership: object | undefined;
 }

@@ -85,7 +85,7 @@ export class StrategyContextView implements StrategyContext {
   rumor(origin: string, id: number): StrategyRumor | undefined {
     const known = this.parts.rumors.find(origin);
     const stored = known?.get(id) ?? this.parts.rumors.findEarly(origin, id);
-    return stored === undefined || known?.isLost(stored) === true ? undefined : toStrategyRumor(stored);
+    return stored === undefined || known?.holes?.find(id) !== undefined ? undefined : toStrategyRumor(stored);
   }
 
   send(rumor: StrategyRumor, to: Peer): boolean {

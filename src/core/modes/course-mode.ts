@@ -9,7 +9,7 @@
 // those peers.
 
 import type { NodeComponents } from '../delivery/components.js';
-import { queryLostRumors } from '../delivery/statuses.js';
+import { historyRequest, sendHistory } from '../delivery/statuses.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Mode } from '../mode.js';
 import { type Content, isPlainText } from '../protocol/content.js';
@@ -69,7 +69,7 @@ export class CourseMode implements Mode {
     const start = { mustWait: isGossiping && peers.count > 0, nextOwnId, mayHaveLostData };
     this.recovery = new SequenceRecovery(context, settings, rumors, start, this.host, (firstId, peer) => {
       if (!peers.hasCapability(peer, Capability.streams)) return;
-      queryLostRumors(this.parts, [{ name: this.origin, lostRange: undefined, nextId: firstId }], peer);
+      sendHistory(this.parts, 'query', [historyRequest(this.origin, firstId)], peer);
     });
   }
 

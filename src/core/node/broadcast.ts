@@ -34,6 +34,7 @@ import type { Origin } from '../rumors/origin.js';
 import { RouteRumorTimer } from '../unicast/routing-table.js';
 import { CatchUp } from './catch-up.js';
 import { History } from './history.js';
+import { HoleRepair } from './hole-repair.js';
 import { Join } from './join.js';
 import { RumorReceiver } from './rumor-receiver.js';
 import { challengeIfUnvalidated, respondToStatus } from './status-responder.js';
@@ -50,6 +51,8 @@ export class Broadcast {
   join: Join | undefined;
   /** The catch-ups in progress, oldest first, or undefined if there are none. */
   catchUps: readonly CatchUp[] | undefined;
+  /** Exists once the log has had a hole to repair. The field is only declared, so that it takes no space. */
+  declare holeRepair?: HoleRepair;
   private ownBacklog: Backlog | undefined;
   private historyTracker: History | undefined;
   private rumorReceiver: RumorReceiver | undefined;
@@ -248,6 +251,10 @@ export class Broadcast {
     this.parts.vector.setStateBit(Capability.gaps, true);
     this.parts.rumors.skip(origin, nextId, reason, from);
     this.receiver.releaseBuffered(origin.name);
+  }
+
+  onRumorsMissing(origin: Origin): void {
+    (this.holeRepair ??= new HoleRepair(this.parts, this)).add(origin);
   }
 
   onOriginRemoved(origin: Origin): void {

@@ -8,6 +8,7 @@
 // The searches that are waiting at the same time share a `Sweep`, so that one datagram covers many origins.
 
 import type { NodeComponents } from '../delivery/components.js';
+import { describes } from '../delivery/statuses.js';
 import type { Overlay } from '../membership/overlay.js';
 import type { Peer } from '../protocol/context.js';
 import type { MemberRecord } from '../protocol/member.js';
@@ -71,6 +72,8 @@ export class HistorySearch implements Timer {
   constructor(
     private readonly parts: NodeComponents,
     private readonly overlay: Overlay,
+    /** Returns whether the node still needs the ID that a query asks for. */
+    private readonly isMissing: (request: HistoryRange) => boolean,
   ) {}
 
   start(request: HistoryRange): OriginSearch {
@@ -123,8 +126,10 @@ export class HistorySearch implements Timer {
     const query = [...(sweep?.queries ?? [])].find(({ peer }) => peer === from);
     if (sweep === undefined || query === undefined) return;
     const { member, origins } = query;
-    for (const { origin, firstId, nextId } of ranges) {
+    for (const range of ranges) {
+      const { origin, firstId, nextId } = range;
       const search = sweep.searches.get(origin);
+      if (search !== undefined && !describes(range, search.request.firstId)) continue;
       if (!origins.delete(origin) || search === undefined || search.excluded.has(member.epoch)) continue;
       const missingId = search.request.firstId;
       if (nextId <= missingId) continue;
@@ -144,10 +149,9 @@ export class HistorySearch implements Timer {
       this.queued = new Map();
     }
     const { sweep } = this;
-    const { context, rumors, settings } = this.parts;
+    const { context, settings } = this.parts;
     context.timers.arm(this, now + Math.min(RETRY_INTERVAL_MS, settings.historyTimeout / MIN_ATTEMPTS));
-    for (const search of sweep.searches.values())
-      if (rumors.nextIdOf(search.request.origin) !== search.request.firstId) this.end(sweep, search);
+    for (const search of sweep.searches.values()) if (!this.isMissing(search.request)) this.end(sweep, search);
     for (const query of sweep.queries)
       if (now >= query.deadline || !this.send(sweep, query)) this.endQuery(sweep, query);
     this.proceed(sweep);

@@ -1,7 +1,7 @@
 // Catching up with origins whose oldest rumors are gone (section H of docs/reference/protocol.md).
 //
-// A node accepts an origin's rumors in ID order, but its neighbors retain only a suffix of them. A neighbor whose
-// history starts after the ID that this node needs therefore replies to a Status with an offer: "my history of this
+// A node accepts an origin's rumors in ID order, but its neighbors retain only some of them. A neighbor whose history
+// starts or resumes after the ID that this node needs therefore replies to a Status with an offer: "my history of this
 // origin starts at ID k" (see `offerHistory`). The offer opens a `Wait`, which has two phases:
 //
 // 1. Query. The node repeatedly asks all neighbors for the missing ID and for their history starts. The wait ends as
@@ -18,7 +18,14 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
-import { describeHistory, solicitStatus } from '../delivery/statuses.js';
+import {
+  covers,
+  describeHistory,
+  describes,
+  historyRequest,
+  sendHistory,
+  solicitStatus,
+} from '../delivery/statuses.js';
 import type { Membership } from '../membership/membership.js';
 import type { Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
@@ -30,7 +37,6 @@ import {
   type HistoryMessage,
   type HistoryRange,
   historyPacket,
-  MAX_HISTORY_RANGES,
   type Rumor,
   type Want,
   want,
@@ -42,6 +48,7 @@ import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { HistorySearch, type OriginSearch } from './history-search.js';
+import type { HoleRepair } from './hole-repair.js';
 import { JoinOrder } from './join-order.js';
 
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
@@ -97,6 +104,7 @@ export class History implements Timer {
     else {
       if (kind === 'offer' && this.parts.mode.declineToken) this.answerOffers(ranges, from);
       this.memberSearch?.onOffer(ranges, from);
+      this.node.holeRepair?.onOffer(ranges, from);
       this.parts.mode.onHistoryOffer?.(ranges, from);
       for (const range of ranges) this.onAnswer(range, from, kind === 'start');
     }
@@ -107,9 +115,18 @@ export class History implements Timer {
    * larger than the query, so the sender need not prove its address.
    */
   receiveUnlinked({ kind, ranges }: HistoryMessage, from: Peer): void {
-    if (kind === 'offer') return this.memberSearch?.onOffer(ranges, from);
+    if (kind === 'offer') return this.onUnlinkedOffer(ranges, from);
     const offers = ranges.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
     this.parts.sendDirectly(historyPacket('offer', offers, this.parts.vector.capabilities), from);
+  }
+
+  private onUnlinkedOffer(ranges: readonly HistoryRange[], from: Peer): void {
+    this.node.holeRepair?.onOffer(ranges, from);
+    this.memberSearch?.onOffer(ranges, from);
+    for (const { origin } of ranges) {
+      const wait = this.waits.get(origin);
+      if (wait?.search?.answeredAt !== undefined && this.nextIdOf(origin) === wait.missingId) this.advance(wait);
+    }
   }
 
   /** Skips an origin's rumors below `wantedId`, which the node does not want. `from` has reported that they exist. */
@@ -180,7 +197,7 @@ export class History implements Timer {
 
   private onQuery(requests: readonly HistoryRange[], from: Peer): void {
     const ranges = requests.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
-    this.send('offer', ranges, from);
+    sendHistory(this.parts, 'offer', ranges, from);
     for (const [index, { origin, firstId }] of requests.entries())
       if (covers(ranges[index] as HistoryRange, firstId)) this.node.delivery.sendFrom(origin, firstId, from);
   }
@@ -188,7 +205,9 @@ export class History implements Timer {
   private onFetch({ origin: name, firstId: wantedId }: HistoryRange, from: Peer): void {
     const range = describeHistory(this.parts, name, wantedId, from);
     const origin = this.parts.rumors.find(name);
-    this.send('start', [range], from);
+    // A `start` would let the peer skip a message that this node may be about to restore.
+    if (origin?.holes?.find(wantedId)?.kind === 'damaged') return sendHistory(this.parts, 'offer', [range], from);
+    sendHistory(this.parts, 'start', [range], from);
     const firstId = Math.max(wantedId, range.firstId);
     if (origin === undefined || firstId >= range.nextId) return;
     this.node.delivery.forgetSent(origin, from);
@@ -208,7 +227,7 @@ export class History implements Timer {
     const ranges = entries
       .filter(({ identifier, nextId }) => nextId > 1 && !rumors.find(identifier) && rumors.declines(identifier, nextId))
       .map(({ identifier, nextId }) => this.requestFor({ origin: identifier, wantedId: nextId }));
-    this.send('decline', ranges, to);
+    sendHistory(this.parts, 'decline', ranges, to);
   }
 
   /** Requests or declines each offered origin that is absent from this node's version vector. */
@@ -242,7 +261,7 @@ export class History implements Timer {
     if (id !== this.nextIdOf(name) || !this.isTrusted(from)) return 'expired';
     const last = run.filter(({ cluster }) => rumors.mayHaveForgotten(name, cluster?.publishedAt)).at(-1) as Rumor;
     if (origin === undefined)
-      this.send('query', [this.requestFor({ origin: name, wantedId: LIMITS.maxRumorId })], from);
+      sendHistory(this.parts, 'query', [this.requestFor({ origin: name, wantedId: LIMITS.maxRumorId })], from);
     else this.node.skipOrigin(origin, last.id + 1, 'unavailable', from);
     return 'expired';
   }
@@ -252,6 +271,13 @@ export class History implements Timer {
   private onAnswer(range: HistoryRange, from: Peer, isFetched: boolean): void {
     const { context, peers } = this.parts;
     this.joinOrder?.onAnswer(range);
+    const nextId = this.nextIdOf(range.origin);
+    const earlier = this.waits.get(range.origin);
+    if (!describes(range, Math.max(nextId, earlier?.wantedId ?? 0))) return;
+    // A wait that is over must not absorb the offer for the neighbor's next hole.
+    const isNextHole =
+      range.wantedId === nextId && range.firstId > Math.max(nextId, earlier?.answers.get(from)?.firstId ?? 0);
+    if (isNextHole && earlier?.missingId !== nextId) this.waits.delete(range.origin);
     const wait = this.waits.get(range.origin) ?? (this.mayOpen(range, from) ? this.open(range.origin) : undefined);
     if (wait === undefined || this.nextIdOf(wait.origin) !== wait.missingId) return;
     // An unvalidated sender could otherwise hold the node back, by claiming a start just above each missing ID.
@@ -333,7 +359,7 @@ export class History implements Timer {
 
   /** Moves a wait to its next phase if the answers or the elapsed time allow it. */
   private advance(wait: Wait): void {
-    const { context, peers, settings } = this.parts;
+    const { context, settings } = this.parts;
     const { now } = context;
     const { historyTimeout } = settings;
     const answers = [...wait.answers.values()].filter(({ at }) => now - at <= historyTimeout);
@@ -350,7 +376,7 @@ export class History implements Timer {
       // The best source may have discarded more rumors, or closed its link, since the search.
       if (wait.search === undefined || this.searchMembers(wait, sources)) this.finish(wait, sources);
       else wait.fetchingSince = undefined;
-    } else if (sources.length >= peers.count || now - wait.openedAt >= historyTimeout) {
+    } else if (this.haveAllDenied(answers, sources) || now - wait.openedAt >= historyTimeout) {
       if (!this.searchMembers(wait, sources)) return;
       for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
       wait.fetchingSince = wait.dueAt = now;
@@ -358,11 +384,24 @@ export class History implements Timer {
     }
   }
 
+  /**
+   * Returns whether no neighbor is worth waiting for. A neighbor that is behind may yet receive the missing rumor. A
+   * member does not wait for that at a hole, because holes can be numerous and its search finds every other copy.
+   */
+  private haveAllDenied(answers: readonly Answer[], sources: readonly Answer[]): boolean {
+    const isSearched = this.node.membership !== undefined && sources.some(({ wantedId }) => wantedId !== undefined);
+    return (isSearched ? answers : sources).length >= this.parts.peers.count;
+  }
+
   /** Starts or continues a wait's search among the other members. Returns whether the search is over. */
   private searchMembers(wait: Wait, sources: readonly Answer[]): boolean {
     const { membership } = this.node;
     if (membership === undefined) return true;
-    this.memberSearch ??= new HistorySearch(this.parts, membership.overlay);
+    this.memberSearch ??= new HistorySearch(
+      this.parts,
+      membership.overlay,
+      ({ origin, firstId }) => this.nextIdOf(origin) === firstId,
+    );
     wait.search ??= this.memberSearch.start(this.requestFor(wait));
     return this.memberSearch.conclude(wait.search, lowestStartOf(sources), wait.answers);
   }
@@ -386,8 +425,8 @@ export class History implements Timer {
         if (queries.length > 0) solicitStatus(this.parts, peer);
         continue;
       }
-      this.send('fetch', fetches.map(this.requestFor), peer);
-      this.send('query', [...queries.map(this.requestFor), ...undated], peer);
+      sendHistory(this.parts, 'fetch', fetches.map(this.requestFor), peer);
+      sendHistory(this.parts, 'query', [...queries.map(this.requestFor), ...undated], peer);
     }
   }
 
@@ -403,12 +442,8 @@ export class History implements Timer {
     return picked;
   }
 
-  private readonly requestFor = ({ origin, wantedId }: Pick<Wait, 'origin' | 'wantedId'>): HistoryRange => ({
-    origin,
-    firstId: wantedId,
-    nextId: wantedId,
-    publishedAt: undefined,
-  });
+  private readonly requestFor = ({ origin, wantedId }: Pick<Wait, 'origin' | 'wantedId'>): HistoryRange =>
+    historyRequest(origin, wantedId);
 
   // Skipping.
 
@@ -443,15 +478,6 @@ export class History implements Timer {
     }
   }
 
-  private send(kind: HistoryMessage['kind'], ranges: readonly HistoryRange[], to: Peer): void {
-    const { context, vector } = this.parts;
-    for (let first = 0; first < ranges.length; first += MAX_HISTORY_RANGES)
-      context.outbox.send(
-        historyPacket(kind, ranges.slice(first, first + MAX_HISTORY_RANGES), vector.capabilities),
-        to,
-      );
-  }
-
   private nextIdOf(origin: string): number {
     return this.parts.rumors.nextIdOf(origin);
   }
@@ -460,6 +486,7 @@ export class History implements Timer {
 /** The parts of `Broadcast` that `History` uses. */
 interface HistoryHost {
   readonly delivery: Delivery;
+  readonly holeRepair?: HoleRepair;
   readonly membership: Membership | undefined;
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
@@ -470,10 +497,6 @@ function reasonOf({ wantedId, missingId }: Wait): GapReason {
 
 function lowestStartOf(sources: readonly Answer[]): number {
   return sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
-}
-
-function covers({ firstId, nextId }: HistoryRange, id: number): boolean {
-  return firstId <= id && id < nextId;
 }
 
 /** Returns whether a neighbor can supply the rumors that would follow the gap. */

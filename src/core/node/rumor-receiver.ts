@@ -10,6 +10,7 @@ import type { DropReason } from '../protocol/events.js';
 import type { Rumor } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
+import type { HoleRepair } from './hole-repair.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
 export class RumorReceiver {
@@ -44,6 +45,7 @@ export class RumorReceiver {
   handle(run: RumorRun, from: Peer): void {
     const { context, mode, rumors, stalls } = this.parts;
     const rumor = run[0];
+    this.node.holeRepair?.onRumor(rumor, from);
     const result = rumors.receive(run, from);
     if (result === 'new' || result === 'replaced') return this.accept(run, from, result === 'replaced');
     if (result === 'early') {
@@ -105,4 +107,5 @@ export class RumorReceiver {
 interface RumorReceiverHost {
   readonly membership: MemberGraph | undefined;
   readonly strategy: Dissemination;
+  readonly holeRepair?: HoleRepair;
 }

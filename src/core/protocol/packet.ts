@@ -134,6 +134,8 @@ export interface HistoryRange {
   readonly nextId: number;
   /** Publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
   readonly publishedAt: number | undefined;
+  /** Set if the history has holes. The range is then the first unbroken range that ends after this ID. */
+  readonly wantedId?: number;
 }
 
 /** A request or reply about the rumors that a node still has. See node/history.ts. */

@@ -52,7 +52,8 @@ export interface SkippedRange {
   readonly firstId: number;
   /** The last skipped ID (inclusive). */
   readonly lastId: number;
-  readonly reason: GapReason;
+  /** A `damaged` gap stands for one unreadable record. Its IDs are 0 if the record had none. */
+  readonly reason: GapReason | 'damaged';
 }
 
 /** The kinds of entries that users see. */

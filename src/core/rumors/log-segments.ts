@@ -1,6 +1,8 @@
 // The interface through which the message log reads its segments, which the host keeps on a disk or in memory
 // (docs/design/log.md). No method waits for I/O.
 
+import type { IdRange, MessageRumor } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
 import type { EntrySummary, LogEntry, LogEntryKind } from './log-entry.js';
 import type { DeletedKeys, Selector } from './log-selection.js';
 
@@ -49,8 +51,17 @@ export interface DurableSegments extends LogSegments {
   /** The sum of `EntrySummary.size` over all entries. */
   readonly size: number;
   readonly deleted: DeletedKeys;
+  readonly damage?: RepairableRecords;
   /** Called after `start` has advanced, with the highest deleted ID of each origin. */
   onDeleted: (lastIds: ReadonlyMap<string, number>) => void;
+}
+
+/** The damaged records of a log, which the storage reports through `RumorStore.setDamaged`. */
+export interface RepairableRecords {
+  /** Puts a copy in the place of a damaged record. Returns false if no record needs it, or if it cannot be saved now. */
+  restore(rumor: MessageRumor, from: Peer): boolean;
+  /** Makes the damaged records in a range read as gaps until they are restored. */
+  abandon(origin: string, range: IdRange): void;
 }
 
 /** The properties of an entry that an index has. */

@@ -20,8 +20,11 @@ const TOPIC_KEYS = 4_096;
 const NODE_KEYS = 16_384;
 const GAP_KEY = keyOfKind('gap');
 
+/** The key of a damaged record whose topic is unknown. It matches every topic. */
+export const ANY_TOPIC_KEY = TOPIC_KEYS - 1;
+
 export function keyOfTopic(topic: string): number {
-  return topic === '' ? 0 : 1 + (fingerprint(topic) % (TOPIC_KEYS - 1));
+  return topic === '' ? 0 : 1 + (fingerprint(topic) % (ANY_TOPIC_KEY - 1));
 }
 
 export function keyOfNode(origin: string): number {
@@ -47,13 +50,13 @@ export class Selector {
   matches(kind: LogEntryKind, nodeKey: number, topicKey: number): boolean {
     if (nodeKey !== (this.nodeKey ?? nodeKey)) return false;
     if (kind === 'gap') return this.kind !== 'private' && this.kind !== 'simple';
-    return kind === (this.kind ?? kind) && topicKey === (this.topicKey ?? topicKey);
+    return kind === (this.kind ?? kind) && (topicKey === (this.topicKey ?? topicKey) || topicKey === ANY_TOPIC_KEY);
   }
 
   /** Returns a position that follows all matches, given the position after the last entry with each key. */
   endOfMatches(endOf: (key: number) => number): number {
     const bound = (key: number | undefined): number => (key === undefined ? Number.POSITIVE_INFINITY : endOf(key));
-    const messages = Math.min(bound(this.kind && keyOfKind(this.kind)), bound(this.topicKey));
+    const messages = Math.min(bound(this.kind && keyOfKind(this.kind)), Math.max(bound(this.topicKey), endOf(ANY_TOPIC_KEY)));
     const gaps = this.kind === 'private' || this.kind === 'simple' ? 0 : endOf(GAP_KEY);
     return Math.min(bound(this.nodeKey), Math.max(messages, gaps));
   }

@@ -15,7 +15,7 @@ import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { RejoinAddress } from '../protocol/member.js';
-import { messageSize } from '../protocol/packet.js';
+import { type IdRange, messageSize } from '../protocol/packet.js';
 import { type DurableEntry, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
 import type { DurableSegments, IndexedEntry, LogSegments, ReadMode, VolatileSegments } from './log-segments.js';
 import { DeletedKeys, keyOfKind, keyOfNode, keyOfTopic, type LogSelection, Selector } from './log-selection.js';
@@ -378,14 +378,9 @@ export interface RestoredState {
   readonly lastOwnOrigin?: string | undefined;
   /** Whether the newest messages may be missing from the log, for example because the log is a copy. */
   readonly mayHaveLostData?: boolean;
-  readonly losses?: DataLossScope | undefined;
+  /** The IDs that this node has used and that may be missing from the log. */
+  readonly lostOwnIds?: readonly IdRange[] | undefined;
 }
-
-/**
- * The origins whose messages may have been lost. The value is `all` if corrupt parts of the log were skipped, and `own`
- * if this node has used IDs that are missing from the log.
- */
-export type DataLossScope = 'all' | 'own';
 
 /** The persisted state of an origin, apart from its messages. */
 export interface RestoredOrigin {

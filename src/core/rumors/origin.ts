@@ -5,8 +5,7 @@
 // original encoding or with cluster fields is kept while it is the origin's last
 // rumor.
 //
-// After log corruption or a restore from an old backup, an ID without a message may belong to a lost message. Such IDs
-// are in `lostRange` until peers have sent the rumors again (docs/design/storage.md).
+// The other exception is `holes`, the IDs whose rumors the node has skipped or can no longer read.
 //
 // Invariants:
 // 1. `nextId` never decreases.
@@ -23,11 +22,12 @@ import {
   type Want,
   want,
 } from '../protocol/packet.js';
+import { type HoleKind, Holes } from './holes.js';
 import type { MessageLog } from './log.js';
 import { NOT_LOGGED, type ReadMode } from './log-segments.js';
 import { MessageIndex } from './message-index.js';
 
-/** The gap-free sequence of rumors from one origin, together with the route to that origin. */
+/** The sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
   /** The lowest ID that can still be sent to peers. */
@@ -42,11 +42,8 @@ export class Origin {
    * strategy, in bytes.
    */
   earlyBytes = 0;
-  /**
-   * The range of IDs whose messages may have been lost and must be requested from peers. It starts at the first lost
-   * ID.
-   */
-  lostRange: IdRange | undefined;
+  /** Undefined if there are none. The field is only declared, so that it takes no space. */
+  declare holes?: Holes | undefined;
   /**
    * Whether this node sends empty rumors in place of its own messages that were lost from the log. This starts once the
    * node has published messages with higher IDs. Peers accept rumors in ID order, so a peer that is missing a lost
@@ -95,7 +92,7 @@ export class Origin {
    * that is only on disk is loaded in the background, and the result is undefined until the load has finished.
    */
   get(id: number, mode: ReadMode = 'peer'): Rumor | undefined {
-    if (id >= this.nextId || id < this.firstRetainedId) return undefined;
+    if (id >= this.nextId || id < this.firstRetainedId || this.isMissing(id)) return undefined;
     const position = this.locate(id, mode);
     if (position === undefined) return undefined;
     if (position < this.log.oldest) return this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id);
@@ -117,53 +114,23 @@ export class Origin {
     if (this.log.segments === undefined) (this.messages ??= new MessageIndex()).add(id, position);
   }
 
-  /** Returns the end (exclusive) of the IDs from `from` on that can be sent to a peer. It stops at lost messages. */
-  sendableEnd(from: number): number {
-    const { lostRange, nextId: end } = this;
-    if (lostRange === undefined || from >= lostRange.to || this.sendsPlaceholders) return end;
-    const first = Math.max(from, lostRange.from);
-    return Math.min(end, this.firstLost(first, Math.min(lostRange.to, first + MAX_SCANNED_IDS)));
+  /** See `Holes.set`. */
+  setHole(range: IdRange, kind: HoleKind | undefined): void {
+    (this.holes ??= new Holes()).set(range, kind);
+    if (this.holes.list.length === 0) this.holes = undefined;
   }
 
-  /** Marks all IDs in the given range that have no message as possibly lost. */
-  markLost(from = this.firstRetainedId, to = this.nextId): void {
-    const first = this.firstLost(from, to);
-    this.lostRange = first < to ? { from: first, to } : undefined;
+  private isMissing(id: number): boolean {
+    const hole = this.holes?.find(id);
+    return hole !== undefined && !(hole.kind === 'lost' && this.sendsPlaceholders);
   }
 
-  /** Returns the first ID in the range whose message may have been lost, or at least `to` if there is none. */
-  private firstLost(from: number, to: number): number {
-    let first = from;
-    while (first < to && this.hasPayload(first)) first++;
-    return first;
-  }
-
-  /** Returns whether a received rumor has the ID of a message that this node may have lost. */
-  isLost({ id }: Rumor): boolean {
-    return this.lostRange !== undefined && id >= this.lostRange.from && id < this.lostRange.to && !this.hasPayload(id);
-  }
-
-  /** Shrinks `lostRange` after a peer has sent a rumor for which `isLost` returned true. */
-  onRecovered(found: Rumor): void {
-    // Appending the rumor to a full log may have evicted the whole range.
-    if (this.lostRange === undefined) return;
-    const { from, to } = this.lostRange;
-    if (found.id === from) this.markLost(from + 1, to);
-    // Keep treating these IDs as lost. This node sent empty rumors in place of its lost messages, and the peer may only
-    // have returned those.
-    if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRetainedId, to);
-  }
-
-  /**
-   * Continues the origin at `nextId`, after a gap or after messages that were evicted before a restart. The history
-   * that a node offers is contiguous, so no lower ID is ever sent to peers again.
-   */
+  /** Continues the origin at `nextId`, after a gap or after messages that were deleted before a restart. */
   skipTo(nextId: number): void {
+    if (this.hasMessages) this.setHole({ from: this.nextId, to: nextId }, 'skipped');
+    else this.evictThrough(nextId - 1);
     this.nextId = nextId;
-    this.firstRetainedId = nextId;
-    this.nextMessageId = 1;
-    this.messages = undefined;
-    this.lastRoute = this.lostRange = undefined;
+    this.lastRoute = undefined;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
@@ -201,9 +168,7 @@ export class Origin {
   /** Removes all messages up to and including `id` from the index, because the log has evicted them. */
   evictThrough(id: number): void {
     this.firstRetainedId = Math.max(this.firstRetainedId, id + 1);
-    if (this.lostRange !== undefined && this.lostRange.from < this.firstRetainedId) {
-      this.markLost(this.firstRetainedId, this.lostRange.to);
-    }
+    if (this.holes !== undefined) this.setHole({ from: 1, to: this.firstRetainedId }, undefined);
     this.messages?.evictThrough(id);
   }
 
@@ -216,16 +181,8 @@ export class Origin {
     return this.log.segments?.countFrom(this.name, firstId) ?? this.messages?.countFrom(firstId) ?? 0;
   }
 
-  /** Returns false if the ID is known to have no message. Deleted IDs count as having a payload. */
-  private hasPayload(id: number): boolean {
-    return id < this.firstRetainedId || this.locate(id, 'cached') !== NOT_LOGGED;
-  }
-
   private locate(id: number, mode: ReadMode): number | undefined {
     const { segments } = this.log;
     return segments === undefined ? (this.messages?.find(id) ?? NOT_LOGGED) : segments.locate(this.name, id, mode);
   }
 }
-
-/** Maximum number of IDs that one call scans for lost messages. The peer's next Status triggers the next scan. */
-const MAX_SCANNED_IDS = 256;

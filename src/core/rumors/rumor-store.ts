@@ -27,14 +27,11 @@ import {
   type Rumor,
   routeRumor,
   rumor,
-  type Status,
-  want,
 } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { continuesRun, isValidName } from '../protocol/validation.js';
 import {
   type AppendListener,
-  type DataLossScope,
   type DurableLog,
   MessageLog,
   type RestoredMessages,
@@ -59,8 +56,6 @@ export class RumorStore {
   private byName: Map<string, Origin> | undefined;
   /** A counter that increases whenever the version vector changes. */
   version = 0;
-  /** Which origins may have lost messages, or undefined if no messages are lost. */
-  losses: DataLossScope | undefined;
   private reorderBuffer: ReorderBuffer | undefined;
   /**
    * Total size of the out-of-order rumors that are still buffered but have already been passed to the strategy, in
@@ -110,42 +105,44 @@ export class RumorStore {
 
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
   restore(restored: RestoredState, durable: DurableLog, gate: AppendListener): void {
-    const { tail, losses } = restored;
+    const { tail } = restored;
     this.log.attach(durable, tail, gate);
     if (restored.horizon !== undefined) this.openTombstones().horizon = restored.horizon;
     this.restoreOrigins(restored);
-    this.losses = losses;
-    for (const origin of this.origins)
-      if (losses === 'all' || (losses === 'own' && origin.name === this.context.origin)) origin.markLost();
+    const { lostOwnIds = [] } = restored;
     const own = this.find(this.context.origin);
-    // Before the restart, the node had already published messages with higher IDs than the lost ones.
-    if (own !== undefined) own.sendsPlaceholders = losses === 'own';
+    if (own !== undefined && lostOwnIds.length > 0) {
+      for (const { from, to } of lostOwnIds) this.markMissing(own, { from, to: Math.min(to, own.nextId) }, 'lost');
+      // Before the restart, the node had already published messages with higher IDs than the lost ones.
+      own.sendsPlaceholders = true;
+    }
     this.version++;
   }
 
-  /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
-  pickOriginsToRepair(): readonly Origin[] {
-    if (this.losses === undefined) return [];
-    const { random, origin: name } = this.context;
-    const all = this.origins.filter(({ lostRange }) => lostRange !== undefined);
-    this.losses = all.some((origin) => origin.name !== name) ? 'all' : all.length > 0 ? 'own' : undefined;
-    const due = all.filter(
-      ({ sendsPlaceholders }) => !sendsPlaceholders || random.chance(PLACEHOLDER_REPAIR_PROBABILITY),
-    );
-    const first = due.length > MAX_REPAIR_ORIGINS ? random.below(due.length) : 0;
-    return [...due.slice(first), ...due.slice(0, first)].slice(0, MAX_REPAIR_ORIGINS);
+  /** The IDs that this node has used and has not recovered from its peers yet. */
+  get lostOwnIds(): readonly IdRange[] {
+    const holes = this.find(this.context.origin)?.holes?.list ?? [];
+    return holes.filter(({ kind }) => kind === 'lost').map(({ from, to }) => ({ from, to }));
   }
 
-  /**
-   * Returns a copy of a Status in which each origin's next ID is lowered to its first lost ID, so that peers send the
-   * lost messages again.
-   */
-  rewindToLostIds(vector: Status): Status {
-    const wants = vector.want.map((entry) => {
-      const lostRange = this.find(entry.identifier)?.lostRange;
-      return lostRange === undefined ? entry : want(entry.identifier, Math.min(entry.nextId, lostRange.from));
-    });
-    return { ...vector, want: wants };
+  private markMissing(origin: Origin, { from, to }: IdRange, kind: 'damaged' | 'lost'): void {
+    origin.setHole({ from: Math.max(from, origin.firstRetainedId), to }, kind);
+    this.listener.onRumorsMissing(origin);
+  }
+
+  /** Lets readers pass damaged records that no peer has supplied. */
+  abandon(origin: Origin, range: IdRange): void {
+    origin.setHole(range, 'abandoned');
+    this.log.durable?.segments.damage?.abandon(origin.name, range);
+  }
+
+  /** Records that the log can no longer read a message, or can read it again. Returns whether a repair has started. */
+  setDamaged(name: string, id: number, isDamaged: boolean): boolean {
+    const origin = this.find(name);
+    if (origin === undefined || id < origin.firstRetainedId) return false;
+    if (isDamaged) this.markMissing(origin, { from: id, to: id + 1 }, 'damaged');
+    else origin.setHole({ from: id, to: id + 1 }, undefined);
+    return isDamaged;
   }
 
   /**
@@ -180,9 +177,8 @@ export class RumorStore {
     if (nextId <= firstLost) return;
     const own = this.restoreOrigin(name, undefined);
     own.continueAt(nextId, undefined);
-    own.markLost(own.lostRange?.from ?? firstLost);
+    this.markMissing(own, { from: firstLost, to: nextId }, 'lost');
     own.sendsPlaceholders = false;
-    this.losses ??= 'own';
     this.version++;
   }
 
@@ -324,6 +320,7 @@ export class RumorStore {
     const { durable } = this.log;
     for (const origin of origins) {
       this.listener.onOriginRemoved(origin);
+      for (const hole of origin.holes?.list ?? []) durable?.segments.damage?.abandon(origin.name, hole);
       durable?.persistOrigin?.({ ...this.describe(origin), nextHop: undefined, isRemoved: true });
     }
     const names = new Set(removed);
@@ -452,11 +449,18 @@ export class RumorStore {
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
-    for (const [name, nextId] of [...nextIds, ...gaps.map(({ origin, lastId }) => [origin, lastId + 1] as const)]) {
+    for (const [name, nextId] of nextIds) {
       const from = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
       if (isLive(name)) this.restoreOrigin(name, from).skipTo(nextId);
     }
     for (const [name, restored] of messages) if (isLive(name)) this.restoreMessages(name, restored);
+    for (const { origin: name, firstId, lastId } of gaps) {
+      if (!isLive(name)) continue;
+      const origin = this.restoreOrigin(name, nextHops.get(name));
+      origin.continueAt(lastId + 1, undefined);
+      if (origin.hasMessages && firstId > origin.firstRetainedId) origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
+      else origin.evictThrough(lastId);
+    }
     for (const { name, nextId, nextHop, publishedAt } of origins) {
       if (!isLive(name)) continue;
       const origin = this.restoreOrigin(name, nextHop);
@@ -483,15 +487,12 @@ export class RumorStore {
   }
 
   private receiveOld(origin: Origin, rumor: Rumor, from: Peer): ReceiveResult {
-    if (origin.isLost(rumor)) {
-      if (rumor.kind === 'rumor') this.record(origin, rumor, from);
-      origin.onRecovered(rumor);
-      if (rumor.kind === 'routeRumor') return 'known';
-      // A node sends empty rumors in place of its own lost messages, but never for other origins. Only its own
-      // recovered messages must therefore be sent to the peers again.
-      return origin.name === this.context.origin ? 'recovered' : 'known';
-    }
+    if (origin.holes?.find(rumor.id)?.kind === 'lost') return this.receiveLost(origin, rumor, from);
     if (rumor.kind === 'routeRumor') return 'known';
+    if (origin.holes !== undefined && this.log.durable?.segments.damage?.restore(rumor, from)) {
+      this.setDamaged(rumor.origin, rumor.id, false);
+      return 'known';
+    }
     // IDs are reused only outside a cluster. There, a load lets the node compare the next copy of the rumor.
     const stored = origin.get(rumor.id, rumor.cluster === undefined ? 'peer' : 'cached');
     if (stored === undefined || isSameRumor(stored, rumor)) return 'known';
@@ -502,6 +503,19 @@ export class RumorStore {
     this.version++;
     this.record(origin, rumor, from);
     return 'replaced';
+  }
+
+  private receiveLost(own: Origin, rumor: Rumor, from: Peer): ReceiveResult {
+    // The peer may only have returned a placeholder.
+    if (rumor.kind === 'routeRumor' && own.sendsPlaceholders) return 'known';
+    const range = { from: rumor.id, to: rumor.id + 1 };
+    own.setHole(range, undefined);
+    // The lost IDs are saved periodically, so an earlier run may have recovered the message already.
+    const stored = own.get(rumor.id);
+    if (stored === undefined) this.markMissing(own, range, 'lost');
+    if (rumor.kind === 'routeRumor' || stored?.kind !== 'routeRumor') return 'known';
+    this.record(own, rumor, from);
+    return 'recovered';
   }
 
   private bufferRumor(rumor: Rumor, nextId: number, from: Peer): ReceiveResult {
@@ -559,13 +573,16 @@ export class RumorStore {
     const kind = requestKey !== undefined && retries?.add(requestKey) ? 'retry' : 'message';
     origin.index(message.id, this.log.next);
     const at = this.context.now;
-    if (requestKey === undefined || this.log.durable === undefined)
+    // The index identifies a damaged retry by the absence of its key.
+    if (requestKey === undefined || kind === 'retry' || this.log.durable === undefined)
       this.log.append({ kind, message, receivedFrom, at });
     else this.log.append({ kind, message, receivedFrom, at, requestKey });
   }
 }
 
 export interface OriginListener {
+  /** Called when an origin has a new hole that peers may be able to fill. */
+  onRumorsMissing(origin: Origin): void;
   /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
   onOriginRemoved(origin: Origin): void;
   /** Returns whether the log must keep a message of this node that it is about to evict. */
@@ -605,15 +622,6 @@ export interface OriginPolicy {
  * Any other value is the reason why the rumor was dropped.
  */
 export type ReceiveResult = 'new' | 'replaced' | 'known' | 'recovered' | 'buffered' | 'early' | DropReason;
-
-/** Maximum number of origins in one request for lost messages, which keeps the request at about 1 kB. */
-const MAX_REPAIR_ORIGINS = 64;
-
-/**
- * Probability that a node requests its own lost messages again after it has started to send empty rumors in their
- * place. The probability is low because each peer may reply with many rumors that the node already has.
- */
-const PLACEHOLDER_REPAIR_PROBABILITY = 1 / 16;
 
 /** Maximum number of origins for which lookups use a linear search instead of a map. */
 const MAX_LINEAR_SEARCH_ORIGINS = 4;

@@ -2,13 +2,13 @@
 
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { type DataLossScope, type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
+import type { IdRange } from '../../core/protocol/packet.js';
+import { type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
 import { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
-import { DAMAGE_SKIPPED_REASON } from './log/read-log.js';
 import { LAST_OWN_ORIGIN_KEY, NodeStorage } from './node-storage.js';
-import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
+import { LOST_IDS_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions } from './storage-host.js';
 
 const NAME_KEY = 'name';
@@ -30,13 +30,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const { dataLossReason } = store;
   if (dataLossReason !== undefined) options.onPossibleDataLoss(dataLossReason);
   const { progress } = disk;
-  const isMissingOwnRumors = progress !== undefined && progress.nextOwnId > (store.nextIds.get(name) ?? 1);
-  const losses =
-    dataLossReason === DAMAGE_SKIPPED_REASON
-      ? 'all'
-      : (store.metadata.get(DATA_LOSS_SCOPE_KEY) ?? (isMissingOwnRumors ? 'own' : undefined));
-  // Record that messages were lost, so that the node keeps requesting them after another restart.
-  store.setMetadata(DATA_LOSS_SCOPE_KEY, losses);
+  const lostOwnIds = recordLostIds(store, { from: store.nextIdOf(name), to: progress?.nextOwnId ?? 1 });
   const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
   const segments = new DiskSegments(disk, store, options);
   const { tail, requestKeys } = segments.readRecent();
@@ -61,11 +55,19 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     members: peerStore.members,
     nextOwnId: progress?.nextOwnId,
     lastOwnOrigin: store.metadata.get(LAST_OWN_ORIGIN_KEY),
-    losses: losses as DataLossScope | undefined,
+    lostOwnIds,
     mayHaveLostData: dataLossReason !== undefined,
   });
   store.flush();
   return storage;
+}
+
+/** Adds a range, which may be empty, to the lost IDs of earlier runs, and returns all of them. */
+function recordLostIds(store: LogStore, lost: IdRange): readonly IdRange[] {
+  const earlier = JSON.parse(store.metadata.get(LOST_IDS_KEY) ?? '[]') as IdRange[];
+  if (lost.from >= lost.to) return earlier;
+  store.setMetadata(LOST_IDS_KEY, JSON.stringify([...earlier, lost]));
+  return [...earlier, lost];
 }
 
 /**

@@ -15,8 +15,8 @@ const ORIGIN_PREFIX = 'origin/';
 const HORIZON_KEY = 'horizon';
 /** Metadata key of the JSON array of member addresses through which the node can rejoin its cluster. */
 const MEMBERS_KEY = 'members';
-/** Metadata key that records which rumors the log has lost: only this node's own rumors, or rumors from any origin. */
-export const DATA_LOSS_SCOPE_KEY = 'losses';
+/** Metadata key of `RestoredState.lostOwnIds`, as JSON. */
+export const LOST_IDS_KEY = 'lost-ids';
 
 /**
  * Minimum increase in an origin's next ID that is saved to the log. Smaller increases are not worth a write, because
@@ -106,7 +106,10 @@ export class PeerStore {
     const members = node.membership?.listRejoinAddresses().toSorted((a, b) => (a.address < b.address ? -1 : 1));
     if (members !== undefined)
       this.store.setMetadata(MEMBERS_KEY, members.length === 0 ? undefined : JSON.stringify(members));
-    this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.rumors.losses);
+    const { lostOwnIds } = node.rumors;
+    // The node determines its lost IDs only after it has waited for its peers.
+    if (node.isSettled)
+      this.store.setMetadata(LOST_IDS_KEY, lostOwnIds.length > 0 ? JSON.stringify(lostOwnIds) : undefined);
     for (const origin of node.rumors.listOriginsBeyondLog())
       if (isLast) this.recordOrigin(origin);
       else this.recordOrigin(origin, MIN_RECORDED_ID_ADVANCE, node.settings.originExpiry * MIN_RECORDED_AGE_FRACTION);

@@ -201,7 +201,7 @@ test('a node detects a backup that was copied over its data directory, reuses no
   const third = await start();
   expect(third.info.incarnation).toBe(second.info.incarnation);
   // Peers may still deliver the lost messages "two" and "three".
-  expect(third.query((core) => core.rumors.losses)).toBe('own');
+  expect(third.query((core) => core.rumors.lostOwnIds)).toHaveLength(1);
   await publish(third, 'six');
   expect(messagesOf(third).at(-1)).toBe('3 Ann 6 six');
 });

@@ -118,6 +118,8 @@ class GapReason(_StrEnum):
     """No reachable neighbor had the rumors any more."""
     DECLINED = "declined"
     """The node did not request the rumors because of its ``joinHistory`` setting."""
+    DAMAGED = "damaged"
+    """The node's record of one message is damaged, and no member has supplied a copy."""
 
 
 class PeerDialect(_StrEnum):

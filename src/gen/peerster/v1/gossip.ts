@@ -532,7 +532,14 @@ export interface HistoryRange {
     | number
     | undefined;
   /** The publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
-  publishedAt?: bigint | undefined;
+  publishedAt?:
+    | bigint
+    | undefined;
+  /**
+   * The ID that the peer has asked for. Set only if the node's history of the origin has holes. `first_id` and `next_id`
+   * then describe the first unbroken range that ends after this ID, and the node may have other ranges.
+   */
+  wantedId?: number | undefined;
 }
 
 /** A protocol extension that limits a Status packet to a range of origin names. Names are compared by UTF-16 code units. */
@@ -3512,7 +3519,7 @@ export const History: MessageFns<History> = {
 };
 
 function createBaseHistoryRange(): HistoryRange {
-  return { origin: undefined, firstId: undefined, nextId: undefined, publishedAt: undefined };
+  return { origin: undefined, firstId: undefined, nextId: undefined, publishedAt: undefined, wantedId: undefined };
 }
 
 export const HistoryRange: MessageFns<HistoryRange> = {
@@ -3531,6 +3538,9 @@ export const HistoryRange: MessageFns<HistoryRange> = {
         throw new globalThis.Error("value provided for field message.publishedAt of type uint64 too large");
       }
       writer.uint32(40).uint64(message.publishedAt);
+    }
+    if (message.wantedId !== undefined) {
+      writer.uint32(48).uint32(message.wantedId);
     }
     return writer;
   },
@@ -3580,6 +3590,14 @@ export const HistoryRange: MessageFns<HistoryRange> = {
             message.publishedAt = reader.uint64() as bigint;
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.wantedId = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3610,6 +3628,11 @@ export const HistoryRange: MessageFns<HistoryRange> = {
         : isSet(object.published_at)
         ? BigInt(object.published_at)
         : undefined,
+      wantedId: isSet(object.wantedId)
+        ? globalThis.Number(object.wantedId)
+        : isSet(object.wanted_id)
+        ? globalThis.Number(object.wanted_id)
+        : undefined,
     };
   },
 
@@ -3627,6 +3650,9 @@ export const HistoryRange: MessageFns<HistoryRange> = {
     if (message.publishedAt !== undefined) {
       obj.publishedAt = message.publishedAt.toString();
     }
+    if (message.wantedId !== undefined) {
+      obj.wantedId = Math.round(message.wantedId);
+    }
     return obj;
   },
 
@@ -3641,6 +3667,7 @@ export const HistoryRange: MessageFns<HistoryRange> = {
     message.publishedAt = (object.publishedAt !== undefined && object.publishedAt !== null)
       ? BigInt(object.publishedAt)
       : undefined;
+    message.wantedId = object.wantedId ?? undefined;
     return message;
   },
 };

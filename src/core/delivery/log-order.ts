@@ -1,0 +1,74 @@
+// Decides which part of a node's history a neighbor receives next.
+//
+// Sending history origin by origin would read each page of the log once per origin, and a neighbor with a small log
+// would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a slice,
+// each origin's rumors stay together, because runs are cheaper to acknowledge and to store.
+
+import type { Origin } from '../rumors/origin.js';
+import type { RumorStore } from '../rumors/rumor-store.js';
+
+/** The slice of the log that is being sent to one neighbor. Messages that are newer than this object never wait. */
+export class LogOrder {
+  private start = 0;
+  private end = 0;
+  private readonly historyEnd: number;
+  /** Moving average of the size of the sent rumors, in bytes. */
+  private rumorBytes = INITIAL_RUMOR_BYTES;
+
+  constructor(private readonly rumors: RumorStore) {
+    this.historyEnd = rumors.log.next;
+  }
+
+  /** Returns the log position of an origin's rumor, or -1 if the rumor is not part of the history. */
+  positionOf(origin: Origin, id: number): number {
+    const position = origin.positionFrom(id);
+    return position < this.historyEnd ? position : -1;
+  }
+
+  isDue(position: number): boolean {
+    return position < this.end;
+  }
+
+  /** Returns whether a position is at most one slice away, so that the sender should prepare to send it. */
+  isDueSoon(position: number): boolean {
+    return position < this.end + this.maxLength;
+  }
+
+  /** Returns how far this node may run ahead of another node that is supplying the rumor at `position`. */
+  leadOver(position: number): number {
+    return position + Math.floor((this.historyEnd - position) * MAX_LEAD_FRACTION);
+  }
+
+  onSent(bytes: number): void {
+    this.rumorBytes += (bytes - this.rumorBytes) * SAMPLE_WEIGHT;
+  }
+
+  /**
+   * Moves the slice to the oldest unsent rumor, unless the slice contains that rumor. Returns whether it has moved.
+   *
+   * @param positions The position of each origin's first unsent rumor.
+   */
+  advance(positions: readonly number[]): boolean {
+    const first = Math.min(...positions.filter((position) => position >= 0));
+    if (first >= this.historyEnd || (first >= this.start && first < this.end)) return false;
+    this.start = first;
+    this.end = first + Math.ceil(Math.min(this.maxLength, (this.historyEnd - first) * MAX_REMAINDER_FRACTION));
+    return true;
+  }
+
+  private get maxLength(): number {
+    const { logEntries, logBytes } = this.rumors.limits;
+    const bytes = Math.min(MAX_SLICE_BYTES, logBytes * MAX_CACHE_FRACTION);
+    return Math.min(logEntries * MAX_CACHE_FRACTION, bytes / this.rumorBytes);
+  }
+}
+
+const INITIAL_RUMOR_BYTES = 1_000;
+const SAMPLE_WEIGHT = 1 / 16;
+const MAX_SLICE_BYTES = 1_048_576;
+/** Fraction of the cache that a slice may take. The rest serves retransmissions and other readers. */
+const MAX_CACHE_FRACTION = 1 / 8;
+/** Fraction of the remaining history that a slice may take, so that the order is most exact for the newest messages. */
+const MAX_REMAINDER_FRACTION = 1 / 16;
+/** Fraction of the remaining history that several nodes may send in parallel. The newest messages still arrive last. */
+const MAX_LEAD_FRACTION = 1 / 2;
