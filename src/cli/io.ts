@@ -20,6 +20,8 @@ export interface Io {
   readonly isInputTerminal: boolean;
   /** Writes text to standard output without appending a newline. */
   out(text: string): void;
+  /** Calls back when standard output has taken all text, if it buffers any. */
+  onFlushed?(callback: () => void): void;
   /** Writes text to standard error without appending a newline. */
   err(text: string): void;
   /**

@@ -47,7 +47,7 @@ async function run(...argv: string[]) {
 
 /** Flips one bit in the text of the first message in the log. */
 function corruptLog(): void {
-  const file = join(data, 'log', readdirSync(join(data, 'log'))[0] as string);
+  const file = join(data, 'log', '00000001.segment');
   const bytes = readFileSync(file);
   const at = bytes.indexOf('text 1');
   bytes[at] = (bytes[at] as number) ^ 1;
@@ -93,8 +93,8 @@ describe('peerster log', () => {
   test('log check reports the damaged byte range and the number of readable messages', async () => {
     corruptLog();
     const { status, err } = await run('check', data);
-    expect(err).toMatch(/^00000001\.segment: skipped damaged bytes \d+ to \d+\n2 messages are readable\n$/);
-    expect(status).toMatch(/is damaged at byte \d+, .*peerster log compact --skip-damaged/);
+    expect(err).toMatch(/^00000001\.segment is damaged at byte \d+ \(\d+ bytes, 1 message at offset 1\)\n2 messages are readable\n$/);
+    expect(status).toMatch(/is damaged at byte \d+ .*peerster log compact --skip-damaged/);
   });
 
   test("log export prints messages in the API's JSON format, and also prints metadata records if --metadata is set", async () => {
@@ -123,10 +123,10 @@ describe('peerster log', () => {
     expect((await run('export', data, '--skip-damaged')).out).toMatch(/^.*text 2.*\n.*text 3.*\n$/);
     expect((await run('compact', data)).status).toMatch(/is damaged/);
     expect((await run('compact', data, '--skip-damaged')).out).toMatch(/^compacted the log from .* to .*\n$/);
-    expect((await run('check', data)).status).toMatch(
-      /^parts of the log were damaged.*; clients may receive some messages twice/,
-    );
-    expect(openLog(openLogDirectory(data)).read.texts).toEqual(['text 2', 'text 3']);
+    expect(await run('check', data)).toMatchObject({ status: 0, err: 'the log has placeholders for 1 damaged message\n' });
+    expect(openLog(openLogDirectory(data)).read.texts).toEqual(['', 'text 2', 'text 3']);
+    const kept = readdirSync(data).find((name) => name.startsWith('log.damaged-')) as string;
+    expect(readFileSync(join(data, kept, '00000001.segment'), 'latin1')).toContain('ext 1');
   });
 
   test('a node still deduplicates request IDs after its log is compacted with --skip-damaged', async () => {
@@ -145,7 +145,7 @@ describe('peerster log', () => {
     const { id, resumeToken } = await client.sendMessage({ text: 'text 3', requestId: 'r3' });
     expect([id, (await client.listMessages({ pageToken: resumeToken })).messages.map(({ text }) => text)]).toEqual([
       3,
-      ['text 2', 'text 3'],
+      [],
     ]);
     node.close();
     await node.closed;
@@ -176,11 +176,11 @@ describe('peerster log', () => {
       expect([status, out]).toEqual([
         0,
         expect.stringMatching(
-          /^The backup is intact: verified checksums for 3 files\..* 1 to 3 .*The log is intact: 3 messages from 1 origin/s,
+          /^The backup is intact: verified checksums for 4 files\..* 1 to 3 .*The log is intact: 3 messages from 1 origin/s,
         ),
       ]);
       expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
-        'log/00000001.segment: OK\ntls/ca.pem: OK\ntls/ca-key.pem: OK\n',
+        'log/00000001.segment: OK\nlog/00000001.index: OK\ntls/ca.pem: OK\ntls/ca-key.pem: OK\n',
       );
       expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);
     });

@@ -7,7 +7,6 @@ import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
-import { PeersterError } from '../../core/protocol/errors.js';
 import { toVisible } from '../../node/log-reader.js';
 import { checkDataVersion } from '../../node/storage/data-version.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
@@ -16,11 +15,11 @@ import { compactLog } from '../../node/storage/log/compact-log.js';
 import { DirectoryDisk, logDirectory, openLogDirectory } from '../../node/storage/log/directory-disk.js';
 import type { LogDisk } from '../../node/storage/log/log-disk.js';
 import {
+  type DamagedRange,
   type LogContents,
   type LogReader,
   readLog,
-  readOrSalvage,
-  salvageLog,
+  runSteps,
 } from '../../node/storage/log/read-log.js';
 import type { StoredEntry } from '../../node/storage/log/records.js';
 import { listSegments, segmentName } from '../../node/storage/log/segment.js';
@@ -75,7 +74,7 @@ const COMPACT: Subcommand = {
       'delete the oldest messages until the log fits in this size, for example 500MB or 10GiB',
     ],
     ['--retention-age <duration>', 'delete messages older than this, for example 12h or 30d'],
-    ['--skip-damaged', 'discard damaged records and keep the rest'],
+    ['--skip-damaged', 'replace damaged records with placeholders, and keep the original files'],
   ],
   examples: [
     'peerster log compact data',
@@ -90,7 +89,7 @@ const BACKUP: Subcommand = {
   description:
     'Copies the log and keys of a node to a new directory. To verify the backup, run "sha256sum --check SHA256SUMS" in that directory. Safe to use while the node is running.',
   directories: [DATA_DIRECTORY, ['<backup>', 'backup directory to create']],
-  options: [],
+  options: [['--skip-damaged', 'keep the backup even if the log is damaged']],
   examples: ['peerster log backup data backups/monday', 'peerster log check backups/monday'],
   run: backUp,
 };
@@ -131,49 +130,62 @@ function subcommandParser(
   });
 }
 
-const NOOP_READER: LogReader = { onStart() {}, onMessage() {} };
+interface DamageFlags {
+  readonly skipDamaged?: boolean;
+}
+
+function describeDamage({ number, from, to, rows }: DamagedRange, isRepaired: boolean): string {
+  const [first] = rows.keys();
+  const messages = first === undefined ? 'no messages' : `${formatCount(rows.size, 'message')} at offset ${first + 1}`;
+  return `${segmentName(number)} is damaged at byte ${from} (${formatCount(to - from, 'byte')}, ${messages}${isRepaired ? ', repaired' : ''})`;
+}
+
+/** Returns a callback that prints damage. Without `--skip-damaged`, it throws unless the damage has been repaired. */
+function reportDamage(io: Io, skipDamaged = false): NonNullable<LogReader['onDamage']> {
+  return (range, isRepaired) => {
+    if (!isRepaired && !skipDamaged) throw new Error(`${describeDamage(range, false)}; use --skip-damaged to continue`);
+    io.err(`peerster log: ${describeDamage(range, isRepaired)}\n`);
+  };
+}
+
+function isDamaged(entry: StoredEntry): boolean {
+  return entry.kind === 'gap' && entry.gap.reason === 'damaged';
+}
 
 /** Verifies a log and prints a summary. Throws if the log is damaged, or if a data directory may have lost data. */
-async function checkLog(directory: string, _flags: object, io: Io): Promise<void> {
+async function checkLog(directory: string, { skipDamaged }: DamageFlags, io: Io): Promise<void> {
   if (isBackup(directory))
     io.out(`The backup is intact: verified checksums for ${formatCount(verifyBackup(directory).length, 'file')}.\n`);
-  const disk = findLog(directory);
-  const contents = readOrExplain(disk, io);
+  let [readable, missing] = [0, 0];
+  let damage: string | undefined;
+  const reader: LogReader = {
+    onStart() {},
+    onMessage: (record, position) =>
+      void (position !== undefined && (isDamaged(record.read()) ? missing++ : readable++)),
+    onDamage(range, isRepaired) {
+      io.err(`${describeDamage(range, isRepaired)}\n`);
+      if (!isRepaired) damage ??= describeDamage(range, false);
+    },
+  };
+  const contents = runSteps(readLog(findLog(directory), reader));
   io.out(formatSegments(contents));
-  const { segments, state, trailingBytes: cutBytes, dataLossReason: doubt } = contents;
+  if (damage !== undefined) {
+    io.err(`${formatNumber(readable)} messages are readable\n`);
+    if (skipDamaged) return;
+    throw new Error(
+      `${damage}; a running node restores a message from its peers when it is read, and "peerster log compact --skip-damaged" rewrites the log`,
+    );
+  }
+  if (missing > 0) io.err(`the log has placeholders for ${formatCount(missing, 'damaged message')}\n`);
+  const { state, trailingBytes: cutBytes, dataLossReason: doubt } = contents;
   if (doubt !== undefined && !isBackup(directory))
     throw new Error(`${doubt}; clients may receive some messages twice after the node starts`);
-  const messages = formatCount(state.position - (segments[0]?.position ?? 0), 'message');
+  const messages = formatCount(readable, 'message');
   const rest =
     cutBytes === 0
       ? ''
       : `; the last ${formatNumber(cutBytes)} bytes are an incomplete write that was never acknowledged`;
   io.out(`The log is intact: ${messages} from ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
-}
-
-/**
- * Reads a log. If the log is damaged, prints the damaged byte ranges and the number of readable messages, and then
- * rethrows the error.
- */
-function readOrExplain(disk: LogDisk, io: Io): LogContents {
-  try {
-    return readLog(disk, NOOP_READER);
-  } catch (error) {
-    if (error instanceof PeersterError) io.err(describeReadable(disk));
-    throw error;
-  }
-}
-
-function describeReadable(disk: LogDisk): string {
-  let messages = 0;
-  const damages: string[] = [];
-  const reader: LogReader = {
-    onStart() {},
-    onMessage: (_, position) => void (messages += position === undefined ? 0 : 1),
-  };
-  const steps = salvageLog(disk, reader, (damage) => damages.push(damage));
-  while (steps.next().done !== true);
-  return `${damages.map((damage) => `${damage}\n`).join('')}${formatNumber(messages)} messages are readable\n`;
 }
 
 function formatSegments({ segments, state }: LogContents): string {
@@ -201,10 +213,14 @@ async function compact(
   findLog(directory);
   await withDirectoryLock(directory, async () => {
     const before = getLogSize(directory);
-    const onDamage = skipDamaged === true ? (damage: string) => io.err(`peerster log: ${damage}\n`) : undefined;
-    await compactLog(directory, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(
-      rethrowCompactionError,
-    );
+    const onDamage = reportDamage(io, skipDamaged);
+    const kept = await compactLog(directory, {
+      retention,
+      onDamage,
+      now: Date.now,
+      random: () => randomInt(2 ** 32),
+    }).catch(rethrowCompactionError);
+    if (kept !== undefined) io.err(`peerster log: kept the original files of the damaged segments in ${kept}\n`);
     io.out(`compacted the log from ${formatBytes(before)} to ${formatBytes(getLogSize(directory))}\n`);
   });
 }
@@ -236,12 +252,12 @@ function getLogSize(dataDirectory: string): number {
 }
 
 /** Copies the log and keys to a new backup directory and verifies the copy. */
-async function backUp(directory: string, _flags: object, io: Io, backup: string): Promise<void> {
+async function backUp(directory: string, flags: DamageFlags, io: Io, backup: string): Promise<void> {
   findLog(directory);
   if (existsSync(backup)) throw new Error(`${backup} already exists; specify a new directory`);
   writeBackup(directory, backup);
   try {
-    await checkLog(backup, {}, io);
+    await checkLog(backup, flags, io);
   } catch (error) {
     rmSync(backup, { recursive: true }); // Do not leave a backup of a damaged log behind.
     throw error;
@@ -285,16 +301,20 @@ async function exportLog(
   const lines: string[] = [];
   const reader: LogReader = {
     onStart() {},
-    onMessage: (record, position) =>
-      void (!metadata && position !== undefined && lines.push(formatStored(record.read(), position))),
+    onMessage(record, position) {
+      if (metadata || position === undefined) return;
+      const entry = record.read();
+      if (!(skipDamaged && isDamaged(entry))) lines.push(formatStored(entry, position));
+    },
+    onDamage: reportDamage(io, skipDamaged),
   };
-  const steps = readOrSalvage(
-    findLog(directory),
-    reader,
-    skipDamaged ? (damage) => io.err(`peerster log: ${damage}\n`) : undefined,
-  );
+  const steps = readLog(findLog(directory), reader);
   let step = steps.next();
-  for (; step.done !== true; step = steps.next()) io.out(lines.splice(0).join(''));
+  for (; step.done !== true; step = steps.next()) {
+    io.out(lines.splice(0).join(''));
+    if (io.onFlushed !== undefined) await new Promise<void>((resolve) => io.onFlushed?.(resolve));
+  }
+  io.out(lines.join(''));
   if (metadata) for (const [key, value] of step.value.state.metadata) io.out(`${JSON.stringify({ key, value })}\n`);
 }
 

@@ -56,7 +56,10 @@ export class Selector {
   /** Returns a position that follows all matches, given the position after the last entry with each key. */
   endOfMatches(endOf: (key: number) => number): number {
     const bound = (key: number | undefined): number => (key === undefined ? Number.POSITIVE_INFINITY : endOf(key));
-    const messages = Math.min(bound(this.kind && keyOfKind(this.kind)), Math.max(bound(this.topicKey), endOf(ANY_TOPIC_KEY)));
+    const messages = Math.min(
+      bound(this.kind && keyOfKind(this.kind)),
+      Math.max(bound(this.topicKey), endOf(ANY_TOPIC_KEY)),
+    );
     const gaps = this.kind === 'private' || this.kind === 'simple' ? 0 : endOf(GAP_KEY);
     return Math.min(bound(this.nodeKey), Math.max(messages, gaps));
   }

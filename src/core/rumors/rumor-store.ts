@@ -458,7 +458,8 @@ export class RumorStore {
       if (!isLive(name)) continue;
       const origin = this.restoreOrigin(name, nextHops.get(name));
       origin.continueAt(lastId + 1, undefined);
-      if (origin.hasMessages && firstId > origin.firstRetainedId) origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
+      if (origin.hasMessages && firstId > origin.firstRetainedId)
+        origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
       else origin.evictThrough(lastId);
     }
     for (const { name, nextId, nextHop, publishedAt } of origins) {

@@ -232,6 +232,8 @@ export interface StorageControl {
   readonly sync: SyncMode;
   /** Size of the log on disk, in bytes. */
   readonly bytes: number;
+  /** Number of damaged records that this run has found, and of the messages among them that have no copy. */
+  readonly damagedRecords: { readonly found: number; readonly unrepaired: number };
   /** A DISK_FAILED error while the disk is full, and undefined otherwise. */
   readonly full: PeersterError | undefined;
   /**

@@ -268,6 +268,20 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
   const { storage, logDisk } = control;
   if (storage === undefined || logDisk === undefined) return;
   metrics.gauge({ name: 'peerster_log_disk_bytes', help: 'Size of the log on disk, in bytes.' }, () => storage.bytes);
+  metrics.counter(
+    {
+      name: 'peerster_log_damaged_records_total',
+      help: 'Total number of damaged records that the node has found in its log.',
+    },
+    () => storage.damagedRecords.found,
+  );
+  metrics.gauge(
+    {
+      name: 'peerster_log_unrepaired_records',
+      help: 'Number of damaged messages for which no other node has supplied a copy.',
+    },
+    () => storage.damagedRecords.unrepaired,
+  );
   const observeSync = metrics.durationHistogram({
     name: 'peerster_log_sync_duration_seconds',
     help: 'Latency of syncing the log to disk, in seconds. By default, publishing a message waits for a sync.',

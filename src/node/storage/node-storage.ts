@@ -121,6 +121,11 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.store.bytes;
   }
 
+  get damagedRecords(): { readonly found: number; readonly unrepaired: number } {
+    const { foundCount, missing } = this.segments.damage;
+    return { found: foundCount, unrepaired: missing.size };
+  }
+
   get unsavedBytes(): number {
     return this.store.unsavedBytes;
   }
@@ -148,6 +153,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
   attach(host: StorageHost): void {
     this.host = host;
+    this.segments.damage.attach(host);
     this.store.getFirstKeptPosition = () => host.query((node) => node.backlogPosition);
     this.peersTimer.start();
     this.scheduleMaintenance();
@@ -255,6 +261,7 @@ export class NodeStorage implements DurableLog, StorageControl {
    */
   async close(): Promise<void> {
     this.segments.cache.close();
+    const repairsSaved = new Promise<void>((resolve) => this.segments.damage.close(resolve));
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();
@@ -264,6 +271,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     const error = await new Promise((resolve) => this.store.close(resolve));
     if (error === undefined) this.savedProgress = this.progress;
     await this.recordProgress();
+    await repairsSaved;
   }
 
   private get progress(): LogProgress {

@@ -364,7 +364,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
             directory,
           },
         ),
-      onUnreadable: (message) => report('warn', message, { directory }),
+      onDamage: (message) => report('warn', message, { directory }),
       onStall: (message) =>
         report(message === undefined ? 'info' : 'warn', message ?? 'the disk is responding again', { directory }),
       onFull: (error) =>

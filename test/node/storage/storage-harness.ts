@@ -26,8 +26,8 @@ interface StorageHarnessOptions {
 export class StorageHarness {
   /** Codes of the errors that the storage has reported through `onFailure`. */
   readonly failures: string[] = [];
-  /** The messages that the storage has reported through `onUnreadable`. */
-  readonly unreadable: string[] = [];
+  /** The messages that the storage has reported through `onDamage`. */
+  readonly damage: string[] = [];
   /** The arguments of the calls to `onStall`. */
   readonly stalls: (string | undefined)[] = [];
   readonly node: NodeHarness;
@@ -60,7 +60,7 @@ export class StorageHarness {
       onPossibleDataLoss() {},
       onFull() {},
       onStall: (message) => void this.stalls.push(message),
-      onUnreadable: (message) => void this.unreadable.push(message),
+      onDamage: (message) => void this.damage.push(message),
     });
     this.node = new NodeHarness({
       name: 'Ann',

@@ -4,20 +4,29 @@
 // `sha256sum` format. The node can keep running during a backup. Log segments are append-only, so a copy is equivalent
 // to the log after a crash. A node that starts from a backup detects the copy through `LogFile.identity` and starts a
 // new incarnation.
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { toHex } from '../../../core/hashing/hash.js';
-import { sha256 } from '../blobs/sha256.js';
 import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
 import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
-import { listSegments, segmentName } from './segment.js';
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const CHECKSUM_FILE = 'SHA256SUMS';
-/** Matches the files of a backup: the log segments and any TLS files in the data directory. */
-const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.segment|tls\/\w[\w.-]*)$/;
+/** Matches the files of a backup: the files of the log and any TLS files in the data directory. */
+const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.(segment|index|repair)|tls\/\w[\w.-]*)$/;
 
 /**
  * Copies a data directory to the new directory `backup`. If the copy fails, removes the partial backup and throws the
@@ -27,46 +36,80 @@ export function writeBackup(dataDirectory: string, backup: string): void {
   ensureDirectory(dirname(backup));
   mkdirSync(backup, { mode: 0o700 });
   try {
-    const sums: string[] = [];
+    const copied: string[] = [];
     for (const name of listBackupFiles(dataDirectory)) {
-      const bytes = readIfPresent(join(dataDirectory, name));
-      if (bytes === undefined) break; // A running node may have just deleted its oldest segments.
-      writeNew(join(backup, name), bytes);
-      sums.push(`${toHex(sha256(bytes))}  ${name}\n`);
+      const fd = openIfPresent(join(dataDirectory, name));
+      if (fd !== undefined) writeNew(join(backup, name), readChunks(fd));
+      else if (name.endsWith('.segment')) {
+        // A running node has just deleted its oldest segments. An index alone would count as damage.
+        const prefix = name.replace(/segment$/, '');
+        while (copied.at(-1)?.startsWith(prefix)) rmSync(join(backup, copied.pop() as string));
+        break;
+      }
+      if (fd !== undefined) copied.push(name);
     }
-    writeNew(join(backup, CHECKSUM_FILE), sums.reverse().join(''));
+    writeNew(
+      join(backup, CHECKSUM_FILE),
+      copied.reverse().map((name) => `${checksumOf(join(backup, name))}  ${name}\n`),
+    );
   } catch (error) {
     rmSync(backup, { recursive: true });
     throw error;
   }
 }
 
-function readIfPresent(path: string): Uint8Array | undefined {
+function openIfPresent(path: string): number | undefined {
   try {
-    return readFileSync(path);
+    return openSync(path, 'r');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
 }
 
-/** Lists the files to back up. The log segments come last, ordered from newest to oldest. */
+const CHUNK_BYTES = 262_144;
+
+/** Yields the contents of a file in a reused buffer, and closes the file. */
+function* readChunks(fd: number): Generator<Uint8Array> {
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  try {
+    for (let count = readSync(fd, buffer); count > 0; count = readSync(fd, buffer)) yield buffer.subarray(0, count);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function checksumOf(path: string): string {
+  const hash = createHash('sha256');
+  for (const chunk of readChunks(openSync(path, 'r'))) hash.update(chunk);
+  return hash.digest('hex');
+}
+
+/** Lists the files to back up. The log comes last, newest segment first. An index precedes the records that it lists. */
 function listBackupFiles(dataDirectory: string): string[] {
   const certificates = existsSync(join(dataDirectory, 'tls'))
     ? readdirSync(join(dataDirectory, 'tls'), { withFileTypes: true })
     : [];
   const keys = certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`);
-  const segments = listSegments(new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true })).reverse();
+  const log = new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true }).list().map((name) => `log/${name}`);
+  const isIncluded = (name: string): boolean => BACKUP_FILE_PATTERN.test(name);
+  const numberOf = (name: string): number => Number.parseInt(basename(name), 10);
   return [
-    ...keys.filter((name) => BACKUP_FILE_PATTERN.test(name)),
-    ...segments.map((number) => `log/${segmentName(number)}`),
+    ...keys.filter(isIncluded),
+    ...log.filter(isIncluded).sort((a, b) => numberOf(b) - numberOf(a) || (a < b ? -1 : 1)),
   ];
 }
 
-function writeNew(path: string, contents: Uint8Array | string): void {
+function writeNew(path: string, chunks: Iterable<Uint8Array | string>): void {
   try {
     ensureDirectory(dirname(path), 0o700);
-    writeFileSync(path, contents, { mode: 0o600, flag: 'wx', flush: true });
+    const fd = openSync(path, 'wx', 0o600);
+    try {
+      for (const chunk of chunks) writeFileSync(fd, chunk);
+      fsyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
   } catch (error) {
     const advice = isDiskFullError(error) ? '; free up disk space and try again' : '';
     throw new Error(`cannot write ${path}: ${(error as Error).message}${advice}`, { cause: error });
@@ -88,7 +131,7 @@ export function verifyBackup(backup: string): string[] {
     const [sum, name = ''] = line.split('  ');
     if (!BACKUP_FILE_PATTERN.test(name))
       throw new Error(`${join(backup, CHECKSUM_FILE)} contains an invalid line: ${JSON.stringify(line)}`);
-    if (!existsSync(join(backup, name)) || toHex(sha256(readFileSync(join(backup, name)))) !== sum)
+    if (!existsSync(join(backup, name)) || checksumOf(join(backup, name)) !== sum)
       throw new Error(`${join(backup, name)} is missing or does not match its checksum; use a different backup`);
     return name;
   });
@@ -112,10 +155,12 @@ export async function restoreBackup(backup: string, dataDirectory: string, isRep
   ensureDirectory(logDirectory(dataDirectory));
   await replaceLog(dataDirectory, () => {
     for (const name of names) {
-      const bytes = readFileSync(join(backup, name));
-      if (name.startsWith('log/')) writeNew(join(logDirectory(dataDirectory, 'written'), basename(name)), bytes);
-      else if (isReplacing && existsSync(join(dataDirectory, name))) replaceFile(join(dataDirectory, name), bytes);
-      else createFile(join(dataDirectory, name), bytes);
+      const source = join(backup, name);
+      if (name.startsWith('log/'))
+        writeNew(join(logDirectory(dataDirectory, 'written'), basename(name)), readChunks(openSync(source, 'r')));
+      else if (isReplacing && existsSync(join(dataDirectory, name)))
+        replaceFile(join(dataDirectory, name), readFileSync(source));
+      else createFile(join(dataDirectory, name), readFileSync(source));
     }
   });
 }

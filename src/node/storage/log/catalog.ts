@@ -3,7 +3,8 @@
 import { lowerBound } from '../../../core/collections.js';
 import type { LoggedGap } from '../../../core/rumors/log.js';
 import type { EntrySummary, LogEntryKind } from '../../../core/rumors/log-entry.js';
-import { keyOfKind, keyOfTopic, type Selector } from '../../../core/rumors/log-selection.js';
+import { ANY_TOPIC_KEY, keyOfKind, keyOfTopic, type Selector } from '../../../core/rumors/log-selection.js';
+import type { StoredSummary } from './records.js';
 import { type IndexRow, SegmentIndex } from './segment-index.js';
 
 /** Number of entries at which a new segment is started, which keeps an index at about 1 MB. */
@@ -58,7 +59,7 @@ export class SegmentSummary {
     const slot = (this.index as SegmentIndex).add(row);
     const position = this.end++;
     this.size += entry.size;
-    if (kind === 'gap') this.gaps.push({ origin, firstId, lastId: id });
+    if (kind === 'gap' && id > 0) this.gaps.push({ origin, firstId, lastId: id });
     if (kind !== 'rumor') return undefined;
     let extent = this.extentsBySlot[slot];
     if (extent === undefined) {
@@ -80,7 +81,7 @@ export class SegmentSummary {
     if (id < extent.lastId) return extent;
     extent.lastId = id;
     extent.lastSender = sender;
-    extent.publishedAt = publishedAt;
+    extent.publishedAt = publishedAt ?? extent.publishedAt;
     return extent;
   }
 
@@ -111,10 +112,18 @@ export class SegmentSummary {
 }
 
 /** Returns the index row of an entry whose record has the given file offset and length. */
-export function toIndexRow(entry: EntrySummary, offset: number, size: number): IndexRow {
+export function toIndexRow(entry: StoredSummary, offset: number, size: number): IndexRow {
   const { kind, origin, id } = entry;
   const detail = kind === 'gap' ? entry.firstId : (entry.requestKey ?? 0);
-  return { kind: kind as LogEntryKind, origin, id, topicKey: keyOfTopic(entry.topic), offset, size, detail };
+  return {
+    kind: kind as LogEntryKind,
+    origin,
+    id,
+    topicKey: entry.isPlaceholder ? ANY_TOPIC_KEY : keyOfTopic(entry.topic),
+    offset,
+    size,
+    detail,
+  };
 }
 
 interface OriginExtents {

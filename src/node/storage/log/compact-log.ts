@@ -1,19 +1,20 @@
 // Offline compaction of the log, which `peerster log compact` runs. Compaction copies the live records to a new log and
 // then replaces the old log.
 
+import { linkSync, mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
 import { routeRumor } from '../../../core/protocol/packet.js';
-import { openLogDirectory, replaceLog } from './directory-disk.js';
+import { syncDirectory } from '../blobs/open-file.js';
+import { logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
 import { LogStore, type Retention } from './log-store.js';
-import { type LogReader, LogState, readOrSalvage, SHUTDOWN_STATE_KEY } from './read-log.js';
-import type { MessageRecord } from './records.js';
+import { type DamagedRange, type LogReader, LogState, readLog, SHUTDOWN_STATE_KEY } from './read-log.js';
+import { type StoredEntry, summarizeStored } from './records.js';
 
 interface CompactionOptions {
   readonly retention: Retention;
-  /**
-   * Called for each damaged range, which is then skipped. If this callback is omitted, compacting a damaged log fails.
-   */
-  readonly onDamage?: ((description: string) => void) | undefined;
+  /** Called for each damaged range. If it throws, the log stays unchanged. */
+  readonly onDamage?: LogReader['onDamage'];
   now(): number;
   random(): number;
 }
@@ -22,21 +23,42 @@ interface CompactionOptions {
  * Rewrites the log in a data directory without superseded records and without messages that exceed the retention
  * limits. The old log is kept until the new log is complete. The caller must hold the lock on the data directory.
  *
+ * A damaged message without a copy leaves a placeholder at its position, which the node can still repair.
+ *
+ * @returns The directory in which the original files of the damaged segments are kept, if there were any.
  * @throws DISK_FAILED
  */
-export async function compactLog(dataDirectory: string, options: CompactionOptions): Promise<void> {
+export async function compactLog(dataDirectory: string, options: CompactionOptions): Promise<string | undefined> {
   const old = openLogDirectory(dataDirectory);
+  let kept: string | undefined;
   await replaceLog(dataDirectory, async (disk) => {
     const copy = new LogCopy(disk, options);
-    const steps = readOrSalvage(old, copy, options.onDamage);
+    const steps = readLog(old, copy);
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) await copy.save();
-    await copy.finish(step.value.state, step.value.dataLossReason);
+    const { state, dataLossReason, last, trailingBytes, segments } = step.value;
+    await copy.finish(state, dataLossReason);
+    // Bytes that recovery has cut off may contain records too.
+    if (last !== undefined && trailingBytes > 0 && dataLossReason !== undefined) copy.damaged.add(last.number);
+    for (const { number, bytes, end } of segments) if (bytes > end) copy.damaged.add(number);
+    const names = old.list().filter((name) => copy.damaged.has(Number.parseInt(name, 10)));
+    if (names.length > 0) kept = await keepFiles(dataDirectory, names);
   });
+  return kept;
+}
+
+/** Links files of the log into a new directory. Unlike a copy, a link needs no space and preserves unreadable blocks. */
+async function keepFiles(dataDirectory: string, names: readonly string[]): Promise<string> {
+  const directory = mkdtempSync(join(dataDirectory, 'log.damaged-'));
+  for (const name of names) linkSync(join(logDirectory(dataDirectory), name), join(directory, name));
+  await syncDirectory(directory);
+  return directory;
 }
 
 /** A log reader that copies messages to a new log, starting with the first message that has not expired. */
 class LogCopy implements LogReader {
+  /** The numbers of the damaged segments. */
+  readonly damaged = new Set<number>();
   private store: LogStore | undefined;
   /** The log position and the next rumor IDs, updated for each expired message that is skipped. */
   private skippedState = new LogState();
@@ -54,6 +76,11 @@ class LogCopy implements LogReader {
     this.oldestTime = options.now() - (options.retention.age ?? Number.POSITIVE_INFINITY);
   }
 
+  onDamage(range: DamagedRange, isRepaired: boolean): void {
+    this.options.onDamage?.(range, isRepaired);
+    this.damaged.add(range.number);
+  }
+
   onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
     this.skippedState = new LogState(position, nextIds);
   }
@@ -62,10 +89,10 @@ class LogCopy implements LogReader {
    * Copies a message to the new log unless it has expired. Route rumors are not copied. Instead, `finish` records that
    * their IDs have been used.
    */
-  onMessage(record: MessageRecord): void {
+  onMessage(record: { read(): StoredEntry }): void {
     const message = record.read();
     this.time = message.at;
-    if (this.store === undefined && message.at < this.oldestTime) this.skippedState.add(record);
+    if (this.store === undefined && message.at < this.oldestTime) this.skippedState.add(summarizeStored(message));
     else if (message.kind !== 'route') this.openStore().append(message);
   }
 
@@ -106,6 +133,7 @@ class LogCopy implements LogReader {
       state,
       segments: [],
       summaries: [],
+      damage: [],
       firstIds: state.nextIds,
       last: undefined,
       syncedPosition: 0,

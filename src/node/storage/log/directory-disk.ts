@@ -26,7 +26,7 @@ import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import type { DiskCallback, IndexFiles, LogDisk, LogFile, LogProgress, ReadableFile } from './log-disk.js';
 import { ReserveFile } from './reserve-file.js';
-import { indexName, listSegments } from './segment.js';
+import { indexName, listSegments, repairName } from './segment.js';
 
 /**
  * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
@@ -43,7 +43,7 @@ const UNCOMMITTED_SUFFIX = '.new';
 
 /**
  * Opens the log directory for writing. Completes or rolls back an interrupted replacement, and deletes uncommitted
- * files and the indexes of deleted segments. The caller must hold the lock on the data directory.
+ * files and the files of deleted segments. The caller must hold the lock on the data directory.
  */
 export function openLogDirectory(dataDirectory: string): DirectoryDisk {
   if (!existsSync(logDirectory(dataDirectory)) && existsSync(logDirectory(dataDirectory, 'written')))
@@ -51,10 +51,16 @@ export function openLogDirectory(dataDirectory: string): DirectoryDisk {
   for (const which of ['written', 'old'] as const)
     rmSync(logDirectory(dataDirectory, which), { recursive: true, force: true });
   const disk = new DirectoryDisk(logDirectory(dataDirectory));
-  const [oldest = Number.POSITIVE_INFINITY] = listSegments(disk);
+  const indexed = listSegments(disk, indexName);
+  let [oldest = indexed[0] ?? Number.POSITIVE_INFINITY] = listSegments(disk);
+  // An index that adjoins the log lets the node restore a missing segment.
+  while (indexed.includes(oldest - 1)) oldest--;
   for (const name of disk.list()) {
     const number = Number.parseInt(name, 10);
-    if (name.endsWith(UNCOMMITTED_SUFFIX) || (number < oldest && name === indexName(number)))
+    if (
+      name.endsWith(UNCOMMITTED_SUFFIX) ||
+      (number < oldest && [indexName(number), repairName(number)].includes(name))
+    )
       rmSync(join(logDirectory(dataDirectory), name));
   }
   return disk;

@@ -8,15 +8,25 @@ import type { LogEntry } from '../../../core/rumors/log-entry.js';
 import type { DurableSegments, ReadMode } from '../../../core/rumors/log-segments.js';
 import type { DeletedKeys } from '../../../core/rumors/log-selection.js';
 import type { NodeStorageOptions } from '../storage-host.js';
+import { DamagedRecords, gapInPlaceOf } from './damaged-records.js';
 import { loadDeletedKeys, recordDeletedKeys } from './deleted-keys.js';
 import type { StoredSegment } from './index-file.js';
-import { loadIndex, loadRange } from './load-segment.js';
+import { loadIndex } from './load-segment.js';
 import type { LogDisk } from './log-disk.js';
 import type { LogStore } from './log-store.js';
-import { CacheItem, ReadCache } from './read-cache.js';
-import { findRecordEnd, MessageRecord, RECORD_FRAME_BYTES, type StoredEntry, withAcceptance } from './records.js';
+import { CacheItem, MAX_ATTEMPTS, ReadCache, type Reading } from './read-cache.js';
+import {
+  findRecordEnd,
+  MessageRecord,
+  RECORD_FRAME_BYTES,
+  RecordKind,
+  type StoredEntry,
+  withAcceptance,
+} from './records.js';
+import type { RepairBlock, RepairFile } from './repair-file.js';
+import { openIfPresent, readAndClose } from './scan-file.js';
 import { segmentName } from './segment.js';
-import type { SegmentIndex } from './segment-index.js';
+import type { IndexRow, SegmentIndex } from './segment-index.js';
 import { SegmentReader } from './segment-reader.js';
 
 const CACHE_BYTES = { min: 65_536, max: 33_554_432 };
@@ -25,6 +35,8 @@ const CACHE_BYTES_PER_ENTRY = 256;
 /** A page has a sixteenth of the cache, up to this size. */
 const MAX_PAGE_BYTES = 131_072;
 const READ_AHEAD_PAGES = 3;
+/** Time after which a page with a read error is read again. */
+const REREAD_DELAY_MS = 5_000;
 
 /** The saved records that start within one aligned range of a segment. A page can be read without the index. */
 interface Page {
@@ -34,14 +46,18 @@ interface Page {
   readonly offsets: Uint32Array;
   readonly item: CacheItem<Uint8Array>;
   hasBeenRead: boolean;
+  /** Set if a part of the page could not be read. */
+  expiresAt?: number;
 }
 
 export class DiskSegments extends SegmentReader<StoredSegment> implements DurableSegments {
   onDeleted: DurableSegments['onDeleted'] = () => {};
-  /** Called if an entry cannot be read. */
+  /** Called if a file cannot be opened for a reason other than damage, for example its permissions. */
   onFailure: (error: PeersterError) => void = () => {};
   readonly deleted: DeletedKeys;
   readonly cache: ReadCache;
+  readonly damage: DamagedRecords;
+  private readonly repairBlocks = new Map<RepairBlock, CacheItem<Uint8Array>>();
   /** The indexes and the pages that are cached or are being loaded. */
   private readonly indexes = new Map<StoredSegment, CacheItem<SegmentIndex>>();
   private readonly pages = new Map<StoredSegment, Set<Page>>();
@@ -52,11 +68,15 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   constructor(
     private readonly disk: LogDisk,
     private readonly store: LogStore,
-    private readonly options: Pick<NodeStorageOptions, 'clock' | 'peerOf' | 'limits'>,
+    private readonly options: Pick<NodeStorageOptions, 'clock' | 'peerOf' | 'limits' | 'onDamage'>,
   ) {
     super(store.catalog);
     this.cache = new ReadCache(cacheSizeFor(options.limits), options.clock);
     this.deleted = loadDeletedKeys(store, this.start);
+    const { segments } = this.catalog;
+    this.damage = new DamagedRecords(disk, segments, options);
+    for (const { number, from, rows } of store.damage.splice(0))
+      this.damage.add(segments.find((each) => each.number === number) as StoredSegment, from, rows);
     store.onRemoved = (segment) => this.onRemoved(segment);
     store.indexWriter.onFinished = (segment) => {
       if (this.catalog.segments.includes(segment))
@@ -110,10 +130,21 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     const bytes = page && this.fetch(page.item, mode);
     if (page === undefined || bytes === undefined) return undefined;
     if (!page.hasBeenRead && startsLoads(mode) && !this.isBlocking(mode)) this.readAhead(page, mode);
+    const record = this.recordAt(page, bytes, position);
+    if (record !== undefined) this.damage.onIntact(position);
+    const entry =
+      record?.read() ?? this.readCopy(page.segment, position, mode) ?? this.readDamaged(page, bytes, position, mode);
+    return entry && this.toLogEntry(entry);
+  }
+
+  /** Returns undefined if the record is damaged. */
+  private recordAt(page: Page, bytes: Uint8Array, position: number): MessageRecord | undefined {
     const offset = page.offsets[position - page.position] as number;
     const at = offset - (page.offsets[0] as number);
-    if (findRecordEnd(bytes, at, page.segment.salt + offset) < 0) return this.onDamagedRecord(page.segment, offset);
-    return this.toLogEntry(this.record.seek(bytes, at + RECORD_FRAME_BYTES).read());
+    if (findRecordEnd(bytes, at, page.segment.salt + offset) < 0 || bytes[at + 7] !== RecordKind.message)
+      return undefined;
+    const record = this.record.seek(bytes, at + RECORD_FRAME_BYTES);
+    return record.position === position && !record.isPlaceholder ? record : undefined;
   }
 
   private toLogEntry(entry: StoredEntry): LogEntry {
@@ -122,8 +153,49 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     return withAcceptance(entry, receivedFrom, clock.fromWall(entry.at)) as LogEntry;
   }
 
-  private onDamagedRecord(segment: StoredSegment, offset: number): undefined {
-    this.onUnreadable(segment, new Error(`the record at byte ${offset} is damaged`));
+  // Damage.
+
+  private readCopy(segment: StoredSegment, position: number, mode: ReadMode): StoredEntry | undefined {
+    const file = this.damage.files.get(segment);
+    const item = this.copyItemOf(file, position);
+    const bytes = item && this.fetch(item, mode);
+    if (file === undefined || bytes === undefined) return file?.unsaved.get(position);
+    const copy = file.decode(position, bytes);
+    if (copy === undefined) file.saved.delete(position);
+    return copy;
+  }
+
+  private copyItemOf(file: RepairFile | undefined, position: number): CacheItem<Uint8Array> | undefined {
+    const block = file?.saved.get(position)?.block;
+    if (file === undefined || block === undefined) return undefined;
+    const item =
+      this.repairBlocks.get(block) ??
+      new CacheItem<Uint8Array>({
+        load: () => file.load(block),
+        sizeOf: ({ length }) => length + PAGE_OVERHEAD_BYTES,
+        onError: (error) => this.onUnreadable(this.catalog.segmentAt(position), error),
+        onDropped: () => this.repairBlocks.delete(block),
+      });
+    this.repairBlocks.set(block, item);
+    return item;
+  }
+
+  /** Starts to repair the damaged records of a page. Returns a gap if the reader should not wait for the repair. */
+  private readDamaged(page: Page, bytes: Uint8Array, position: number, mode: ReadMode): StoredEntry | undefined {
+    const { segment, offsets } = page;
+    const at = Math.max(segment.start.at, segment.lastAt);
+    const known = this.damage.missing.get(position);
+    if (known !== undefined)
+      return known.isAbandoned || mode === 'inspection' ? gapInPlaceOf(known.row, at) : undefined;
+    const index = this.damage.hasCopy(segment, position) ? undefined : this.indexOf(segment, mode);
+    if (index === undefined) return undefined;
+    // An inspection must not change an emulated run.
+    if (mode === 'inspection') return gapInPlaceOf(index.at(position - segment.position), at);
+    const rows = new Map<number, IndexRow>();
+    for (let each = page.position; each < endOf(page); each++)
+      if (this.recordAt(page, bytes, each) === undefined) rows.set(each, index.at(each - segment.position));
+    this.damage.add(segment, offsets[position - page.position] as number, rows);
+    return this.readDamaged(page, bytes, position, mode);
   }
 
   private onUnreadable({ number }: StoredSegment, { message }: Error): void {
@@ -149,11 +221,32 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   }
 
   /** Starts loading the next item that a client needs to read a position, and returns that item, if any. */
-  private requestMissing(position: number): CacheItem | undefined {
+  private requestMissing(position: number): Pick<CacheItem, 'waiters'> | undefined {
     if (position < this.start || position >= this.store.readableEnd) return undefined;
-    const item = this.pageAt(position, 'client')?.item ?? this.indexItemOf(this.catalog.segmentAt(position));
+    if (this.damage.missing.get(position)?.isAbandoned === false) return this.damage;
+    const item = this.nextItemFor(position);
     this.load(item, 'client');
     return item.value === undefined ? item : undefined;
+  }
+
+  private nextItemFor(position: number): CacheItem {
+    const segment = this.catalog.segmentAt(position);
+    const page = this.pageAt(position, 'client');
+    if (page === undefined) return this.indexItemOf(segment);
+    const bytes = page.item.value;
+    if (bytes === undefined || this.recordAt(page, bytes, position) !== undefined) return page.item;
+    const copy = this.copyItemOf(this.damage.files.get(segment), position);
+    return copy ?? (segment.index === undefined ? this.indexItemOf(segment) : page.item);
+  }
+
+  /** The last attempt gives up only the unreadable blocks, whose records then fail their checksums. */
+  private *loadPage(page: Page, end: number): Reading<Uint8Array> {
+    const { segment, offsets, item } = page;
+    const isLastAttempt = this.isBlocking('inspection') || item.failures + 1 >= MAX_ATTEMPTS;
+    const onError = (): void => void (page.expiresAt = this.options.clock.now() + REREAD_DELAY_MS);
+    const file = openIfPresent(this.disk, segmentName(segment.number));
+    if (file === undefined) onError();
+    return yield* readAndClose(file, offsets[0] as number, end, isLastAttempt ? onError : undefined);
   }
 
   /** Requests the next pages if the previous page has been read, which indicates a sequential reader. */
@@ -187,7 +280,14 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   /** Returns the page of a position, which may not be loaded yet. Returns undefined if the index is needed first. */
   private pageAt(position: number, mode: ReadMode): Page | undefined {
     const known = this.findPage(position);
-    if (known !== undefined || !(startsLoads(mode) || this.isBlocking(mode))) return known;
+    if (
+      known?.expiresAt !== undefined &&
+      known.item.value &&
+      known.expiresAt <= this.options.clock.now() &&
+      mode === 'client'
+    )
+      this.cache.drop(known.item);
+    else if (known !== undefined || !(startsLoads(mode) || this.isBlocking(mode))) return known;
     const segment = this.catalog.segmentAt(position);
     const index = this.indexOf(segment, mode);
     return index && (this.findPage(position) ?? this.addPage(segment, index, position));
@@ -206,7 +306,7 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     const { first, offsets, end } = layOutPage(index, position - segment.position, rows, pageBytes);
     const pages = this.pages.get(segment) ?? new Set();
     const item = new CacheItem<Uint8Array>({
-      load: () => loadRange(this.disk, segment.number, offsets[0] as number, end),
+      load: () => this.loadPage(page, end),
       sizeOf: ({ length }) => length + offsets.byteLength + PAGE_OVERHEAD_BYTES,
       onError: (error) => this.onUnreadable(segment, error),
       onDropped: () => {
@@ -227,6 +327,7 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     for (const { origin, lastId } of [...segment.extents, ...segment.gaps])
       lastIds.set(origin, Math.max(lastId, lastIds.get(origin) ?? 0));
     this.onDeleted(lastIds);
+    this.damage.remove(segment);
     for (const { item } of this.pages.get(segment) ?? []) this.cache.drop(item);
     this.cache.drop(this.indexItemOf(segment));
     this.pages.delete(segment);

@@ -3,6 +3,8 @@
 // The file consists of chunks of rows. When the segment is sealed, a chunk with its summary and the length of that chunk
 // follow. A chunk starts with a checksum and the length of its body. The checksum of rows is seeded with the segment's
 // salt and the chunk's offset, so the index of another segment never passes as valid.
+//
+// A chunk with the `SegmentHead` as JSON precedes the rows.
 
 import type { LoggedGap } from '../../../core/rumors/log.js';
 import { ENTRY_KINDS, type LogEntryKind } from '../../../core/rumors/log-entry.js';
@@ -24,6 +26,8 @@ const SUMMARY_SEED = 0x7375_6d6d;
 export class StoredSegment extends SegmentSummary {
   /** The latest time at which an entry was accepted, in Unix milliseconds. */
   lastAt = 0;
+  /** See `SegmentHead.metadata`. */
+  metadata: SegmentHead['metadata'] = [];
 
   constructor(
     readonly number: number,
@@ -32,6 +36,25 @@ export class StoredSegment extends SegmentSummary {
   ) {
     super(start.position);
   }
+}
+
+/** What recovery needs if the start of a segment is damaged. */
+export interface SegmentHead extends Pick<StoredSegment, 'salt' | 'start'> {
+  /** The metadata that identifies the log. */
+  readonly metadata: readonly (readonly [key: string, value: string])[];
+}
+
+const IDENTITY_KEYS = ['name', 'cluster', 'incarnation', 'request-seed'];
+const MAX_HEAD_BYTES = 8_192;
+
+export function pickIdentity(metadata: ReadonlyMap<string, string>): SegmentHead['metadata'] {
+  return IDENTITY_KEYS.filter((key) => metadata.has(key)).map((key) => [key, metadata.get(key) as string]);
+}
+
+function encodeHead({ salt, start, metadata }: SegmentHead): Uint8Array {
+  const chunk = new TextEncoder().encode(' '.repeat(CHUNK_HEADER_BYTES) + JSON.stringify({ salt, start, metadata }));
+  frameChunk(chunk, SUMMARY_SEED);
+  return chunk;
 }
 
 /** How much of an index a file contains. */
@@ -55,8 +78,10 @@ export function encodeIndex(
   const summary = encoder.encode(isLast ? JSON.stringify(toJson(segment)) : '');
   const names = index.origins.slice(from.origins).map((origin) => encoder.encode(origin));
   const rowBytes = names.reduce((sum, { length }) => sum + length, MAX_ROW_BYTES * (endRow - from.rows));
-  const bytes = new Uint8Array(2 * CHUNK_HEADER_BYTES + rowBytes + summary.length + TRAILER_BYTES);
-  let [end, origins, recordEnd] = [CHUNK_HEADER_BYTES, from.origins, 0];
+  const head = from.bytes === 0 ? encodeHead(segment) : [];
+  const bytes = new Uint8Array(head.length + 2 * CHUNK_HEADER_BYTES + rowBytes + summary.length + TRAILER_BYTES);
+  bytes.set(head);
+  let [end, origins, recordEnd] = [head.length + CHUNK_HEADER_BYTES, from.origins, 0];
   for (let row = from.rows; row < endRow; row++) {
     const { kind, topicKey, slot, id, offset, size, detail } = index.at(row);
     end = writeVarint(bytes, writeVarint(bytes, end, ENTRY_KINDS.indexOf(kind) | (topicKey << 2)), slot);
@@ -69,7 +94,7 @@ export function encodeIndex(
     end = writeVarint(bytes, writeVarint(bytes, end, size), detail);
     recordEnd = offset + size;
   }
-  frameChunk(bytes.subarray(0, end), segment.salt + from.bytes);
+  frameChunk(bytes.subarray(head.length, end), segment.salt + from.bytes + head.length);
   if (isLast) end += writeSummary(bytes.subarray(end), summary);
   return { bytes: bytes.subarray(0, end), progress: { bytes: from.bytes + end, rows: endRow, origins } };
 }
@@ -77,7 +102,11 @@ export function encodeIndex(
 /** Decodes the rows of an index file, up to the first chunk that is not valid. */
 export function decodeIndex(bytes: Uint8Array, salt: number): SegmentIndex {
   const [index, reader] = [new SegmentIndex(), new ProtobufReader()];
-  for (let at = 0, end: number; (end = findChunkEnd(bytes, at, salt + at)) >= 0; at = end) {
+  for (
+    let at = CHUNK_HEADER_BYTES + readUint32(bytes, 4), end: number;
+    (end = findChunkEnd(bytes, at, salt + at)) >= 0;
+    at = end
+  ) {
     reader.open(bytes, at + CHUNK_HEADER_BYTES, end);
     for (let recordEnd = 0; reader.offset < end; ) {
       const label = reader.uint32();
@@ -93,9 +122,16 @@ export function decodeIndex(bytes: Uint8Array, salt: number): SegmentIndex {
   return index;
 }
 
-/** Synchronously reads the valid rows of an index file. Returns undefined if the file cannot be read. */
-export function readIndex(disk: LogDisk, number: number, salt: number): SegmentIndex | undefined {
-  return withIndexFile(disk, number, (file) => decodeIndex(readLast(file, file.size), salt));
+/** Synchronously reads the start of an index file. Returns undefined if it is missing or damaged. */
+export function readIndexHead(disk: LogDisk, number: number): SegmentHead | undefined {
+  return withIndexFile(disk, number, (file) => {
+    const bytes = new Uint8Array(Math.min(file.size, MAX_HEAD_BYTES));
+    file.read(0, bytes);
+    const end = findChunkEnd(bytes, 0, SUMMARY_SEED);
+    return end < 0
+      ? undefined
+      : (JSON.parse(new TextDecoder().decode(bytes.subarray(CHUNK_HEADER_BYTES, end))) as SegmentHead);
+  });
 }
 
 /**

@@ -1,21 +1,18 @@
-// Loads the pages and the index of a segment, in steps that can run in the background.
+// Loads the index of a segment, or rebuilds it from the records, in steps that can run in the background.
+//
+// If a record and its row are both lost, the positions of the intact records still show how many entries are missing.
+// The IDs that each origin skips across the damage then identify those entries.
 
+import type { LoggedGap } from '../../../core/rumors/log.js';
+import { ANY_TOPIC_KEY } from '../../../core/rumors/log-selection.js';
 import { isTemporaryError } from '../disk-full.js';
 import { toIndexRow } from './catalog.js';
 import { decodeIndex, type StoredSegment } from './index-file.js';
-import type { LogDisk, ReadableFile } from './log-disk.js';
+import type { LogDisk } from './log-disk.js';
 import type { Reading } from './read-cache.js';
-import { findRecordEnd, MAX_BODY_BYTES, MessageRecord, RECORD_FRAME_BYTES, RecordKind } from './records.js';
+import { readAndClose, scanRecords } from './scan-file.js';
 import { FILE_HEADER_BYTES, segmentName } from './segment.js';
-import { SegmentIndex } from './segment-index.js';
-
-/** Size of each read of a scan, which has room for the largest record. */
-const SCAN_BYTES = 2 * MAX_BODY_BYTES;
-
-/** Reads a range of a segment. The result is shorter if the file ends within the range. */
-export function* loadRange(disk: LogDisk, number: number, from: number, to: number): Reading<Uint8Array> {
-  return yield* readAndClose(disk.open(segmentName(number)), from, to);
-}
+import { type IndexRow, SegmentIndex } from './segment-index.js';
 
 /** Reads the index of a sealed segment. If the file is missing or damaged, rebuilds the index and calls `onRebuilt`. */
 export function* loadIndex(
@@ -23,38 +20,93 @@ export function* loadIndex(
   segment: StoredSegment,
   onRebuilt: (index: SegmentIndex) => void,
 ): Reading<SegmentIndex> {
-  try {
-    const file = disk.indexes.open(segment.number);
-    const stored = decodeIndex(yield* readAndClose(file, 0, file.size), segment.salt);
-    if (stored.count === segment.count) return stored.seal();
-  } catch (error) {
-    if (isTemporaryError(error)) throw error;
-  }
-  const index = yield* rebuildIndex(disk, segment);
-  onRebuilt(index);
+  const stored = yield* loadStoredRows(disk, segment);
+  if (stored.count === segment.count) return stored.seal();
+  const rows = yield* completeRows(disk, segment, stored, segment.count);
+  const firstIds = new Map(segment.extents.map(({ origin, firstId }) => [origin, firstId]));
+  identifyRows(rows, firstIds, new Map(segment.extents.map(({ origin, lastId }) => [origin, lastId + 1])));
+  const index = new SegmentIndex();
+  for (const row of rows) index.add(row);
+  onRebuilt(index.seal());
   return index;
 }
 
-function* rebuildIndex(disk: LogDisk, { number, salt, count }: StoredSegment): Reading<SegmentIndex> {
-  const [index, record] = [new SegmentIndex(), new MessageRecord()];
-  for (let offset = FILE_HEADER_BYTES; index.count < count; ) {
-    const bytes = yield* loadRange(disk, number, offset, offset + SCAN_BYTES);
-    let at = 0;
-    for (let end: number; index.count < count && (end = findRecordEnd(bytes, at, salt + offset + at)) >= 0; at = end)
-      if (bytes[at + 7] === RecordKind.message && record.seek(bytes, at + RECORD_FRAME_BYTES).kind !== 'route')
-        index.add(toIndexRow(record, offset + at, end - at));
-    if (at === 0) throw new Error(`the index and the record at byte ${offset} are damaged`);
-    offset += at;
+/** Reads the intact rows at the start of an index file, if there are any. */
+export function* loadStoredRows(
+  disk: LogDisk,
+  { number, salt }: Pick<StoredSegment, 'number' | 'salt'>,
+): Reading<SegmentIndex> {
+  try {
+    const file = disk.indexes.open(number);
+    return decodeIndex(yield* readAndClose(file, 0, file.size), salt);
+  } catch (error) {
+    if (isTemporaryError(error)) throw error;
+    return new SegmentIndex();
   }
-  return index.seal();
 }
 
-function* readAndClose(file: ReadableFile, at: number, to: number): Reading<Uint8Array> {
-  try {
-    const target = new Uint8Array(Math.max(0, Math.min(to, file.size) - at));
-    yield { file, at, target };
-    return target;
-  } finally {
-    file.close();
-  }
+/**
+ * Returns the stored rows, followed by those of the later records. A damaged record among the latter gets a row without
+ * an origin, at the start of the damage.
+ *
+ * @param count Number of entries in the segment, if known.
+ */
+export function* completeRows(
+  disk: LogDisk,
+  { number, salt, position }: StoredSegment,
+  stored: SegmentIndex,
+  count: number | undefined,
+): Reading<IndexRow[]> {
+  const rows = Array.from({ length: stored.count }, (_, row): IndexRow => stored.at(row));
+  let end = (rows.at(-1)?.offset ?? FILE_HEADER_BYTES) + (rows.at(-1)?.size ?? 0);
+  let damagedAt: number | undefined;
+  const padTo = (length: number): void => {
+    while (rows.length < length) rows.push({ ...UNIDENTIFIED_ROW, offset: damagedAt ?? end });
+    damagedAt = undefined;
+  };
+  yield* scanRecords(disk, { name: segmentName(number), salt, from: end }, (offset, size, message) => {
+    if (offset > end) damagedAt = end;
+    if (message !== undefined && message.position >= position + rows.length) {
+      padTo(message.position - position);
+      rows.push(toIndexRow(message, offset, size));
+    }
+    end = offset + size;
+  });
+  padTo(count ?? 0);
+  return rows.slice(0, count);
+}
+
+const UNIDENTIFIED_ROW = { kind: 'gap', origin: '', id: 0, topicKey: ANY_TOPIC_KEY, size: 0, detail: 0 } as const;
+
+/**
+ * Assigns the IDs that are missing from the rows to the rows without an origin, in the order of each origin.
+ *
+ * @param firstIds Each origin's next ID before the segment.
+ * @param endIds Each origin's next ID after the segment, as far as it is known.
+ * @returns The IDs for which no row was left. They may belong to route rumors or to lost messages.
+ */
+export function identifyRows(
+  rows: IndexRow[],
+  firstIds: ReadonlyMap<string, number>,
+  endIds: ReadonlyMap<string, number>,
+): LoggedGap[] {
+  const unidentified: number[] = [];
+  const surplus: LoggedGap[] = [];
+  const origins = new Map<string, { readonly nextId: number; readonly passed: number }>();
+  const advance = (origin: string, endId: number, nextId: number): void => {
+    let { nextId: id, passed } = origins.get(origin) ?? { nextId: firstIds.get(origin) ?? 1, passed: 0 };
+    const hasCrossedDamage = passed < unidentified.length;
+    for (; id < endId && passed < unidentified.length; passed++) {
+      const at = unidentified[passed] as number;
+      const row = rows[at] as IndexRow;
+      if (row.origin === '') rows[at] = { ...row, kind: 'rumor', origin, id: id++ };
+    }
+    if (hasCrossedDamage && id < endId) surplus.push({ origin, firstId: id, lastId: endId - 1 });
+    origins.set(origin, { nextId: Math.max(id, nextId), passed: unidentified.length });
+  };
+  for (const [at, { kind, origin, id, detail }] of rows.entries())
+    if (origin === '') unidentified.push(at);
+    else if (id > 0) advance(origin, kind === 'gap' ? detail : id, id + 1);
+  for (const [origin, endId] of endIds) advance(origin, endId, endId);
+  return surplus;
 }

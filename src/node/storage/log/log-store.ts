@@ -14,16 +14,16 @@
 //   are unknown after a failed sync.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { summarize } from '../../../core/rumors/log-entry.js';
 import type { SyncMode } from '../../sync-mode.js';
 import { isDiskFullError, isTemporaryError } from '../disk-full.js';
 import { Catalog, toIndexRow } from './catalog.js';
-import { StoredSegment } from './index-file.js';
+import { pickIdentity, StoredSegment } from './index-file.js';
 import { IndexWriter, type Scheduler } from './index-writer.js';
 import type { LogDisk, LogFile } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,
   DATA_LOSS_STATE_PREFIX,
+  type DamagedRange,
   FORGOTTEN_ID,
   type LogContents,
   type LogState,
@@ -43,6 +43,7 @@ import {
   RecordKind,
   type SegmentStart,
   type StoredEntry,
+  summarizeStored,
   writeFrame,
   writeUint32,
 } from './records.js';
@@ -90,6 +91,8 @@ export class LogStore {
   /** The summaries of the retained segments, which include the buffered messages. */
   readonly catalog = new Catalog<StoredSegment>();
   readonly indexWriter: IndexWriter;
+  /** The damage that recovery has found. The reader of the log takes it over. */
+  readonly damage: DamagedRange[];
   /** Each origin's next ID at the start of the log, when the log was opened. */
   readonly firstIds: ReadonlyMap<string, number>;
   /** Called after retention has removed a segment from the catalog. */
@@ -130,6 +133,7 @@ export class LogStore {
     this.state = contents.state;
     this.readableEnd = contents.state.position;
     this.firstIds = contents.firstIds;
+    this.damage = [...contents.damage];
     this.indexWriter = new IndexWriter(disk.indexes, disk.emulatedReads === undefined ? options.after : undefined);
     for (const summary of contents.summaries) this.catalog.push(summary);
     if (this.catalog.newest !== undefined) this.indexWriter.begin(this.catalog.newest);
@@ -173,8 +177,8 @@ export class LogStore {
    */
   append(message: StoredEntry, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
     const group = this.nextGroup();
-    const summary = summarize(message);
-    const body = encodeMessage(message, metadata);
+    const summary = summarizeStored(message);
+    const body = encodeMessage(message, this.end, metadata);
     const offset = group?.add(RecordKind.message, body) ?? 0;
     const { newest } = this.catalog;
     if (message.kind !== 'route' && newest !== undefined) {
@@ -291,6 +295,8 @@ export class LogStore {
   private resume({ state, last, syncedPosition, trailingBytes, dataLossReason }: LogContents): void {
     if (last === undefined) return;
     const { number, salt, bytes, at, syncedEnd } = last;
+    // The file is truncated or missing, so the log continues in a new segment.
+    if (at > bytes.length) return void (this.savedEnd = state.position);
     const wasClosed = trailingBytes === 0 && state.metadata.get(SHUTDOWN_STATE_KEY) === CLEAN_SHUTDOWN_STATE;
     // Rewrite the unsynced tail. After a failed sync, the page cache can contain data that is not on the disk and that
     // the kernel will never write back.
@@ -302,7 +308,9 @@ export class LogStore {
     );
     this.open(group);
     group.endPosition = state.position;
-    if (trailingBytes > 0 || dataLossReason !== undefined || !last.isGroupComplete) this.openGroup = undefined;
+    const isDamaged = this.damage.at(-1)?.number === number;
+    if (isDamaged || trailingBytes > 0 || dataLossReason !== undefined || !last.isGroupComplete)
+      this.openGroup = undefined;
     this.savedEnd = wasClosed || this.disk.isSyncedAtOpen === true ? state.position : syncedPosition;
   }
 
@@ -354,14 +362,15 @@ export class LogStore {
       const group = new RecordGroup({ number, file, salt }, 0, header);
       const { identity } = file;
       const start = writeSnapshot(group, this.state, {
-        previous: last?.segment.number ?? 0,
-        previousEnd: last?.end ?? 0,
+        previous: number - 1,
+        previousEnd: last?.end ?? this.segments.lastSaved.end,
         at,
         identity,
       });
       group.waiters.push(...this.earlyWaiters.splice(0));
-      this.segments.add({ number, position: this.state.position, at }, last?.end ?? 0);
+      this.segments.add({ number, position: this.state.position, at }, last?.end ?? this.segments.lastSaved.end);
       const summary = new StoredSegment(number, salt, start);
+      summary.metadata = pickIdentity(this.metadata);
       this.catalog.push(summary);
       this.indexWriter.begin(summary);
       this.snapshotBytes = group.size;
@@ -451,7 +460,7 @@ export class LogStore {
 /**
  * Opens the log on a disk, or starts a new log if there is none.
  *
- * @throws DISK_FAILED if saved data is damaged or missing.
+ * @throws DISK_FAILED if the segments belong to different logs.
  */
 export function openLogStore(disk: LogDisk, options: LogStoreOptions): LogStore {
   return new LogStore(disk, options, recoverLog(disk));

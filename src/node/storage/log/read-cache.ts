@@ -15,7 +15,7 @@ const MIN_ITEMS = 8;
 const RESERVATION_MS = 250;
 const RETRY_DELAY_MS = 100;
 /** Number of attempts after which an error that is not a shortage of resources counts as permanent. */
-const MAX_ATTEMPTS = 3;
+export const MAX_ATTEMPTS = 3;
 
 /** A computation that yields whenever it needs `target` to be filled with the bytes at offset `at` of a file. */
 export type Reading<T> = Generator<
@@ -24,7 +24,7 @@ export type Reading<T> = Generator<
 >;
 
 /** Runs a computation with blocking reads. */
-function readNow<T>(reading: Reading<T>): T {
+export function readNow<T>(reading: Reading<T>): T {
   let step = reading.next();
   while (step.done !== true) {
     try {

@@ -1,29 +1,35 @@
-// Reads the on-disk log at startup (crash recovery), and salvages the intact records of a damaged log.
+// Reads the on-disk log, for crash recovery at startup and for the `peerster log` commands.
 //
 // Recovery restores the messages, the metadata and the used rumor IDs without modifying the segments. It reads the
-// summaries of the sealed segments and the records of the newest segment, and has three outcomes:
-// - The log is complete, apart from an interrupted final write that was never reported as saved.
-// - Saved messages may be missing, for example because the log is a restored backup. `dataLossReason` is then set.
-// - Synced data is damaged or missing. Reading then throws DISK_FAILED.
+// summaries of the sealed segments and the records of the newest segment, and distinguishes three kinds of faults:
+// - An interrupted final write was never reported as saved, and is ignored.
+// - Damage to saved data is skipped. The affected entries keep their positions, so that they can be repaired.
+// - If the end of the log is uncertain, for example because the log is a restored backup, `dataLossReason` is set.
 
-import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EntrySummary } from '../../../core/rumors/log-entry.js';
 import { toIndexRow } from './catalog.js';
-import { encodeIndex, readSummary, StoredSegment } from './index-file.js';
+import { gapInPlaceOf } from './damaged-records.js';
+import { encodeIndex, pickIdentity, readIndexHead, readSummary, StoredSegment } from './index-file.js';
+import { completeRows, identifyRows, loadStoredRows } from './load-segment.js';
 import type { LogDisk } from './log-disk.js';
+import { readNow } from './read-cache.js';
 import {
+  GROUP_HEADER_BYTES,
   MessageRecord,
   type MetadataRecord,
   RecordKind,
   readMetadata,
   readNextId,
-  type SegmentStart,
+  type StoredEntry,
 } from './records.js';
-import { listSegments, RECOVERY_ADVICE, Segment, segmentName } from './segment.js';
-import type { SegmentIndex } from './segment-index.js';
+import { RepairFile } from './repair-file.js';
+import { scanRecords } from './scan-file.js';
+import { Segment, segmentName } from './segment.js';
+import { type ChainedSegment, findChain, wrongOrderError } from './segment-chain.js';
+import { type IndexRow, SegmentIndex } from './segment-index.js';
 
 /** Receives the contents of a log while the log is being read. */
-export interface LogReader extends MessageReader {
+export interface LogReader {
   /**
    * Called once, before the first message.
    *
@@ -31,6 +37,22 @@ export interface LogReader extends MessageReader {
    * @param nextIds The first ID of each origin's rumors that follow. Earlier rumors were accepted but are not read.
    */
   onStart(position: number, nextIds: ReadonlyMap<string, number>): void;
+  /**
+   * Called for each entry. A damaged entry reads as its copy from the repair file, or else as a gap. `record` is valid
+   * only during the call. `position` is undefined for a route rumor.
+   */
+  onMessage(record: { read(): StoredEntry }, position: number | undefined): void;
+  /** Called before the entries of a damaged range. `isRepaired` means that it has entries, and that all have copies. */
+  onDamage?(range: DamagedRange, isRepaired: boolean): void;
+}
+
+/** Saved bytes of a segment that are unreadable or missing. */
+export interface DamagedRange {
+  readonly number: number;
+  readonly from: number;
+  readonly to: number;
+  /** The entries in the range, by position. */
+  readonly rows: ReadonlyMap<number, IndexRow>;
 }
 
 /** Summary of one segment file of the log. */
@@ -60,6 +82,8 @@ export interface LogContents {
   readonly syncedPosition: number;
   /** Number of bytes at the end of the log that do not form valid records. */
   readonly trailingBytes: number;
+  /** The damage in the segments whose records were read. Only `recoverLog` returns it. */
+  readonly damage: readonly DamagedRange[];
   /** Reason why saved messages may be missing. Undefined if the log is known to be complete. */
   readonly dataLossReason: string | undefined;
 }
@@ -75,40 +99,52 @@ export const SHUTDOWN_STATE_KEY = 'log/run';
 export const CLEAN_SHUTDOWN_STATE = 'closed';
 export const DATA_LOSS_STATE_PREFIX = 'doubt ';
 
+/** Number of bytes of a segment after which `readLog` yields. */
+const STEP_BYTES = 1_048_576;
+
 /**
- * Reads all records of a log without modifying it.
+ * Reads all records of a log without modifying it. Yields regularly, so that the caller can flush its output.
  *
- * @throws DISK_FAILED if saved data is damaged or missing.
+ * @throws DISK_FAILED if the segments belong to different logs.
  */
-export function readLog(disk: LogDisk, reader: LogReader): LogContents {
-  return runSteps(new LogRecovery(disk, reader).read());
+export function readLog(disk: LogDisk, reader: LogReader): Generator<void, LogContents> {
+  return new LogRecovery(disk, reader).read();
 }
 
 /**
  * Reads what a node needs to continue a log, and rebuilds the index files that have no valid summary.
  *
- * @throws DISK_FAILED if saved data is damaged or missing.
+ * @throws DISK_FAILED if the segments belong to different logs.
  */
 export function recoverLog(disk: LogDisk): LogContents {
   return runSteps(new LogRecovery(disk, undefined).read());
 }
 
-function runSteps(steps: Generator<void, LogContents>): LogContents {
+export function runSteps(steps: Generator<void, LogContents>): LogContents {
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 
-/** A segment that was found by following the `previous` links back from the newest segment. */
-interface ChainedSegment extends SegmentStart, SegmentInfo {
-  readonly salt: number;
-  /** Position at which the next segment starts. Undefined for the newest segment. */
-  readonly endPosition?: number;
+/** The segment whose records are being read. The optional fields are set at the first damage. */
+interface SegmentScan {
+  readonly link: ChainedSegment;
+  readonly segment: Segment;
+  readonly summary: StoredSegment;
+  /** Each origin's next ID at the start of the segment. */
+  readonly firstIds: ReadonlyMap<string, number>;
+  /** Whether the cursor is within a snapshot that is damaged. */
+  isInSnapshot: boolean;
+  storedIndex?: SegmentIndex;
+  rows?: readonly IndexRow[];
+  repairs?: RepairFile;
 }
 
 class LogRecovery {
   private state = new LogState();
+  private readonly segments: SegmentInfo[] = [];
   private readonly summaries: StoredSegment[] = [];
+  private readonly damage: DamagedRange[] = [];
   private readonly strings = new Map<string, string>();
-  private firstIds: ReadonlyMap<string, number> = new Map();
+  private last: Segment | undefined;
   private syncedPosition = 0;
   private trailingBytes = 0;
   private dataLossReason: string | undefined;
@@ -120,127 +156,250 @@ class LogRecovery {
   ) {}
 
   *read(): Generator<void, LogContents> {
-    const numbers = listSegments(this.disk);
-    const last = this.loadLast(numbers);
-    const chain = last === undefined ? [] : this.findChain(last, numbers);
-    for (const link of chain) {
-      const isFirst = link === chain[0];
-      if (!isFirst && link.position !== this.state.position) throw wrongOrderError(link.number);
-      if (link.number === last?.number) this.readSegment(link, last, true, isFirst);
-      else if (this.reader !== undefined || !this.skipSegment(link, isFirst))
-        this.readSegment(link, Segment.load(this.disk, link.number), false, isFirst);
+    const chain = findChain(this.disk);
+    if (chain[0] !== undefined) this.state = this.readSnapshot(chain[0]) ?? this.inferFirstState(chain[0]);
+    const firstIds = this.state.nextIds;
+    this.reader?.onStart(this.state.position, firstIds);
+    const stored = chain.map((link) => (this.reader === undefined ? this.findSummary(link) : undefined));
+    for (const [at, link] of chain.entries()) {
+      const { number, head, bytes, next } = link;
+      if (head !== undefined && head.start.position !== this.state.position) throw wrongOrderError(number);
+      const end = next?.head?.start.previousEnd ?? bytes;
+      let summary = stored[at];
+      // The state at the end of a segment stands in for a damaged snapshot in the next segment.
+      if (summary !== undefined && bytes >= end && (stored[at + 1] ?? this.readSnapshot(next)) !== undefined)
+        this.state = new LogState(summary.end);
+      else summary = yield* this.readSegment(link, end, summary);
+      if (this.reader === undefined) this.summaries.push(summary);
+      this.segments.push({ number, position: summary.position, at: summary.start.at, bytes, end });
+    }
+    if (this.last !== undefined) this.checkRun(this.last, chain.at(-1) as ChainedSegment);
+    this.checkProgress();
+    const { state, segments, summaries, damage, last, syncedPosition, trailingBytes, dataLossReason } = this;
+    return { state, segments, summaries, damage, firstIds, last, syncedPosition, trailingBytes, dataLossReason };
+  }
+
+  /** Returns the summary in a sealed segment's index file, if it is intact and belongs to the segment. */
+  private findSummary({ number, head, next }: ChainedSegment): StoredSegment | undefined {
+    const summary = next && readSummary(this.disk, number, this.strings);
+    if (summary === undefined || summary.salt !== head?.salt || summary.position !== head.start.position)
+      return undefined;
+    return summary.end === (next?.head?.start.position ?? summary.end) ? summary : undefined;
+  }
+
+  /** Returns the state at the start of a segment, or undefined if its snapshot is damaged. */
+  private readSnapshot(link: ChainedSegment | undefined): LogState | undefined {
+    if (link?.head === undefined) return undefined;
+    const { position, snapshotRecords } = link.head.start;
+    const segment = Segment.loadSnapshot(this.disk, link.number, snapshotRecords);
+    const state = new LogState(position);
+    for (let count = 0; count < snapshotRecords && segment?.next(); count++) state.read(segment);
+    return segment && state;
+  }
+
+  /** Derives the state at the start of the log from the entries of its oldest segment and from the next snapshot. */
+  private inferFirstState({ number, head, next }: ChainedSegment): LogState {
+    if ((head?.start.position ?? number - 1) === 0) return new LogState();
+    const nextIds = new Map<string, number>();
+    const add = (origin: string, id: number): void => void (id > 0 && !nextIds.has(origin) && nextIds.set(origin, id));
+    const salt = head?.salt ?? Segment.load(this.disk, number).salt;
+    const index = head === undefined ? new SegmentIndex() : readNow(loadStoredRows(this.disk, { number, salt }));
+    for (let row = 0; row < index.count; row++) add(index.at(row).origin, summarizeRow(index.at(row)).firstId);
+    let position = head?.start.position;
+    readNow(
+      scanRecords(this.disk, { name: segmentName(number), salt, from: 0 }, (_offset, _size, message) => {
+        position ??= message?.position;
+        if (message !== undefined) add(message.origin, message.firstId);
+      }),
+    );
+    for (const [origin, id] of this.readSnapshot(next)?.nextIds ?? []) add(origin, id);
+    return new LogState(position ?? next?.head?.start.position, nextIds);
+  }
+
+  /** Reads the records of a segment up to `end`, and returns its summary. `stored` is the summary on disk, if any. */
+  private *readSegment(
+    link: ChainedSegment,
+    end: number,
+    stored: StoredSegment | undefined,
+  ): Generator<void, StoredSegment> {
+    const scan = this.beginScan(link);
+    const { segment, summary } = scan;
+    const isLast = link.next === undefined;
+    for (let pauseAt = STEP_BYTES; isLast || segment.at < end; ) {
+      if (segment.next()) this.apply(scan);
+      else {
+        const to = isLast ? this.findEndOfSavedDamage(scan) : Math.min(end, findIntact(segment) ?? end);
+        if (to === undefined) break;
+        yield* this.skipDamage(scan, to);
+      }
+      if (segment.at < pauseAt) continue;
+      pauseAt = segment.at + STEP_BYTES;
       yield;
     }
-    if (last === undefined) this.reader?.onStart(0, this.firstIds);
-    else this.checkRun(last, chain.at(-1) as ChainedSegment);
-    this.checkProgress();
-    const { state, summaries, firstIds, syncedPosition, trailingBytes, dataLossReason } = this;
-    return { state, segments: chain, summaries, firstIds, last, syncedPosition, trailingBytes, dataLossReason };
-  }
-
-  private loadLast(numbers: readonly number[]): Segment | undefined {
-    const number = numbers.at(-1);
-    if (number === undefined) return undefined;
-    const segment = Segment.load(this.disk, number);
-    return segment.readStart() === undefined ? throwDamaged(segment) : segment;
-  }
-
-  /** Follows the `previous` links back from the newest segment and returns all segments that it finds, oldest first. */
-  private findChain(last: Segment, numbers: readonly number[]): ChainedSegment[] {
-    let { number } = last;
-    let start = last.readStart() as SegmentStart;
-    const chain: ChainedSegment[] = [
-      { ...start, number, salt: last.salt, bytes: last.bytes.length, end: last.bytes.length },
-    ];
-    while (start.previous !== 0 && (numbers[0] as number) <= start.previous) {
-      const { previousEnd: end, position: endPosition } = start;
-      // Segment numbers must decrease. Otherwise, a renamed segment file could cause an infinite loop.
-      if (start.previous >= number) throw wrongOrderError(number);
-      number = start.previous;
-      if (!numbers.includes(number)) throw diskFailed(`${segmentName(number)} is missing`);
-      const head = Segment.loadHead(this.disk, number);
-      start = head.readStart() ?? throwDamaged(head);
-      chain.unshift({ ...start, number, salt: head.salt, bytes: head.size, end, endPosition });
-    }
-    return chain;
-  }
-
-  /** Takes a sealed segment's summary from its index file. Returns false if the segment must be read instead. */
-  private skipSegment(link: ChainedSegment, isFirst: boolean): boolean {
-    const summary = readSummary(this.disk, link.number, this.strings);
-    if (summary?.salt !== link.salt || summary.position !== link.position || link.bytes < link.end) return false;
-    if (summary.end !== link.endPosition) return false;
-    if (isFirst) this.readSnapshot(Segment.loadSnapshot(this.disk, link.number, link.snapshotRecords), link, true);
-    this.summaries.push(summary);
-    this.state = new LogState(summary.end);
-    return true;
-  }
-
-  private readSegment(link: ChainedSegment, segment: Segment, isLast: boolean, isFirst: boolean): void {
-    const summary = new StoredSegment(link.number, link.salt, segment.readStart() as SegmentStart);
-    const reader = this.reader ?? summarizeInto(summary, segment);
-    this.readSnapshot(segment, link, isFirst);
-    while (segment.at < link.end && segment.next()) this.apply(segment, reader);
-    if (isLast) this.checkTail(segment);
-    else if (segment.at !== link.end) throw segment.damageError();
-    if (this.reader !== undefined) return;
-    this.summaries.push(summary);
-    if (isLast) return;
+    summary.metadata = pickIdentity(this.state.metadata);
+    if (isLast) this.checkTail((this.last = segment));
+    if (isLast || stored !== undefined || this.reader !== undefined) return stored ?? summary;
     summary.seal();
     this.disk.indexes.writeNow(link.number, encodeIndex(summary, summary.index as SegmentIndex).bytes);
     summary.index = undefined;
+    return summary;
   }
 
-  /**
-   * Reads the snapshot at the start of a segment. The snapshot replaces the metadata read so far, because values that
-   * were set just before the segment was created are stored nowhere else.
-   */
-  private readSnapshot(segment: Segment, { position, snapshotRecords }: ChainedSegment, isFirst: boolean): void {
-    const { state } = this;
-    segment.readStart();
-    state.position = position;
-    state.metadata.clear();
-    for (let i = 0; i < snapshotRecords; i++) {
-      if (!segment.next()) throw segment.damageError();
-      this.apply(segment, IGNORE_MESSAGES);
-    }
+  private beginScan(link: ChainedSegment): SegmentScan {
+    const { number, head, next } = link;
+    const segment = Segment.load(this.disk, number, undefined, head?.salt);
+    const snapshot = this.readSnapshot(link);
+    if (snapshot !== undefined) this.state = snapshot;
+    else
+      for (const [key, value] of readIndexHead(this.disk, number)?.metadata ?? [])
+        this.state.setMetadata({ key, value });
+    const { position, nextIds: firstIds } = this.state;
+    const { number: previous = 0, end: previousEnd = 0, at = next?.head?.start.at ?? 0 } = this.segments.at(-1) ?? {};
+    const start = head?.start ?? {
+      position,
+      previous,
+      previousEnd,
+      at,
+      identity: segment.identity,
+      snapshotRecords: 1,
+    };
     this.syncedPosition = position;
-    if (!isFirst) return;
-    this.firstIds = state.nextIds;
-    this.reader?.onStart(position, this.firstIds);
+    return {
+      link,
+      segment,
+      summary: new StoredSegment(number, segment.salt, start),
+      firstIds,
+      isInSnapshot: snapshot === undefined,
+    };
   }
 
-  private apply(segment: Segment, reader: MessageReader): void {
-    if (segment.kind === RecordKind.groupAfterSync) this.syncedPosition = this.state.position;
-    else this.state.read(segment, reader);
+  private apply(scan: SegmentScan): void {
+    const { segment, summary } = scan;
+    const { position } = this.state;
+    const record = this.state.read(segment);
+    if (segment.kind === RecordKind.groupAfterSync) this.syncedPosition = position;
+    if (record !== undefined || segment.kind === RecordKind.groupAfterSync) scan.isInSnapshot = false;
+    if (record === undefined) return;
+    if (record.kind === 'route') return this.reader?.onMessage(record, undefined);
+    summary.lastAt = Math.max(summary.lastAt, record.time);
+    if (this.reader === undefined)
+      summary.add(record, toIndexRow(record, segment.recordAt, segment.at - segment.recordAt), record.receivedFrom);
+    else if (!record.isPlaceholder) this.reader.onMessage(record, position);
+    else this.reader.onMessage({ read: () => this.readCopy(scan, position) ?? record.read() }, position);
   }
 
   /**
-   * Determines whether invalid bytes at the end of the newest segment are an interrupted write, possible data loss or
-   * corruption.
-   *
-   * The bytes are corrupt if a later group of records shows that they had been synced. Zeroed sectors also count as
-   * corrupt, unless the machine has rebooted. After a reboot, the sectors may simply never have been written.
+   * Returns the end of the invalid bytes at the cursor of the newest segment, if there is evidence that they had been
+   * saved. Otherwise, the log ends here.
    */
-  private checkTail(segment: Segment): void {
-    if (segment.at >= segment.bytes.length) return;
-    const bootId = this.state.metadata.get(SHUTDOWN_STATE_KEY)?.split(' ')[1] ?? '';
-    const isLost = segment.hasZeroedSector && bootId !== '' && bootId === this.disk.bootId;
-    if (segment.findNextRecord(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isTruncated))
-      throw segment.damageError();
-    this.trailingBytes = segment.bytes.length - segment.at;
-    if (!segment.isTruncated)
-      this.dataLossReason = `the end of the log was damaged and ${this.trailingBytes} bytes were lost`;
+  private findEndOfSavedDamage(scan: SegmentScan): number | undefined {
+    const { segment, summary } = scan;
+    const [run, bootId = ''] = (this.state.metadata.get(SHUTDOWN_STATE_KEY) ?? '').split(' ');
+    // Only a reboot can lose the middle of a write, or a saved write that was not synced.
+    const isSameBoot = bootId !== '' && bootId === this.disk.bootId;
+    const next = findIntact(segment);
+    if (
+      next !== undefined &&
+      (scan.isInSnapshot || isSameBoot || segment.findNextRecord(RecordKind.groupAfterSync) >= 0)
+    )
+      return next;
+    const index = this.storedIndexOf(scan);
+    const { offset, size } = index.count > 0 ? index.at(index.count - 1) : { offset: 0, size: 0 };
+    // The index of a copy, or of a running node, can be newer than the bytes that were read.
+    const isCurrent =
+      offset + size <= segment.size ||
+      segment.size === 0 ||
+      (segment.identity === summary.start.identity &&
+        Segment.loadHead(this.disk, segment.number).size === segment.size);
+    if (offset + size > segment.at && isCurrent && (run !== 'interval' || isSameBoot)) return next ?? offset + size;
+    const hasLostSnapshot =
+      scan.isInSnapshot && scan.rows === undefined && !(segment.at === segment.size && segment.isGroupComplete);
+    return hasLostSnapshot ? Math.max(segment.size, segment.at + 1) : undefined;
   }
 
-  private checkRun(last: Segment, { identity }: ChainedSegment): void {
+  /** Moves the cursor past damaged bytes, and accounts for the entries that they contained. */
+  private *skipDamage(scan: SegmentScan, to: number): Generator<void> {
+    const { link, segment, summary } = scan;
+    const all = (scan.rows ??= this.listRows(scan));
+    const rows = new Map<number, IndexRow>();
+    for (let at = this.state.position - summary.position; (all[at]?.offset ?? to) < to; at++)
+      rows.set(summary.position + at, all[at] as IndexRow);
+    if (link.next === undefined && !this.isAccountedFor(scan, rows, to))
+      this.dataLossReason ??= 'the end of the log is damaged, and its index does not list the affected messages';
+    const range = { number: link.number, from: segment.at, to, rows };
+    if (this.reader === undefined) this.damage.push(range);
+    this.reader?.onDamage?.(
+      range,
+      rows.size > 0 && [...rows.keys()].every((position) => this.repairsOf(scan).saved.has(position)),
+    );
+    summary.lastAt = Math.max(summary.lastAt, summary.start.at);
+    for (const [position, row] of rows) {
+      this.state.add(summarizeRow(row));
+      if (this.reader === undefined) summary.add(summarizeRow(row), row, undefined);
+      this.reader?.onMessage(
+        { read: () => this.readCopy(scan, position) ?? gapInPlaceOf(row, summary.lastAt) },
+        position,
+      );
+      if (position % 64 === 0) yield;
+    }
+    // The writer rewrites the bytes after `syncedEnd`, which must not include unreadable ones.
+    segment.at = segment.syncedEnd = to;
+  }
+
+  /** Returns whether all entries in a damaged range of the newest segment are known, so that no ID or position is reused. */
+  private isAccountedFor(
+    { segment, rows: all }: SegmentScan,
+    rows: ReadonlyMap<number, IndexRow>,
+    to: number,
+  ): boolean {
+    if ([...rows.values()].some(({ origin }) => origin === '')) return false;
+    const { offset = 0, size = 0 } = all?.at(-1) ?? {};
+    return offset + size + GROUP_HEADER_BYTES >= to || !segment.mayHideMessage(to);
+  }
+
+  private listRows(scan: SegmentScan): readonly IndexRow[] {
+    const { link, summary, firstIds } = scan;
+    const count = link.next?.head && link.next.head.start.position - summary.position;
+    const rows = readNow(completeRows(this.disk, summary, this.storedIndexOf(scan), count));
+    // Peers must not receive a route rumor for an ID that may have had a message.
+    summary.gaps.push(...identifyRows(rows, firstIds, this.readSnapshot(link.next)?.nextIds ?? new Map()));
+    return rows;
+  }
+
+  private storedIndexOf(scan: SegmentScan): SegmentIndex {
+    return (scan.storedIndex ??= readNow(loadStoredRows(this.disk, scan.summary)));
+  }
+
+  private repairsOf(scan: SegmentScan): RepairFile {
+    return (scan.repairs ??= new RepairFile(this.disk, scan.summary).scan());
+  }
+
+  private readCopy(scan: SegmentScan, position: number): StoredEntry | undefined {
+    const file = this.repairsOf(scan);
+    const copy = file.saved.get(position);
+    return copy && file.decode(position, readNow(file.load(copy.block)));
+  }
+
+  /** Determines whether the bytes after the end of the log are an interrupted write, or may have had saved messages. */
+  private checkTail(segment: Segment): void {
+    const { at, number, size } = segment;
+    this.trailingBytes = Math.max(0, size - at);
+    if (this.trailingBytes === 0 || segment.isTruncated) return;
+    if (segment.mayHideMessage(size) || findIntact(segment) !== undefined)
+      this.dataLossReason = `the end of the log was damaged and ${this.trailingBytes} bytes were lost`;
+    else if (this.reader === undefined) this.damage.push({ number, from: at, to: size, rows: new Map() });
+    else this.reader.onDamage?.({ number, from: at, to: size, rows: new Map() }, false);
+  }
+
+  private checkRun(last: Segment, { head }: ChainedSegment): void {
     const run = this.state.metadata.get(SHUTDOWN_STATE_KEY) ?? '';
     const [state, bootId] = run.split(' ');
     if (run.startsWith(DATA_LOSS_STATE_PREFIX)) this.dataLossReason ??= run.slice(DATA_LOSS_STATE_PREFIX.length);
     // Check the progress marker before the file identity, because the marker gives a more specific reason for data
     // loss.
     this.checkProgress();
-    if (identity !== last.identity) this.dataLossReason ??= 'the log is a copy and may be out of date';
+    if (last.size > 0 && head?.start.identity !== last.identity)
+      this.dataLossReason ??= 'the log is a copy and may be out of date';
     if (state === 'interval' && (bootId === '' || bootId !== this.disk.bootId))
       this.dataLossReason ??= 'the machine shut down unexpectedly, so unsynced writes may have been lost';
   }
@@ -257,40 +416,14 @@ class LogRecovery {
   }
 }
 
-const IGNORE_MESSAGES: MessageReader = { onMessage: () => {} };
-
-/** Returns a reader that adds the current record of `segment` to a summary and its index. */
-function summarizeInto(summary: StoredSegment, segment: Segment): MessageReader {
-  return {
-    onMessage(record, position): void {
-      if (position === undefined) return;
-      summary.add(record, toIndexRow(record, segment.recordAt, segment.at - segment.recordAt), record.receivedFrom);
-      summary.lastAt = Math.max(summary.lastAt, record.time);
-    },
-  };
+/** Returns the offset of the first intact record after the cursor, if any. */
+function findIntact(segment: Segment): number | undefined {
+  const at = segment.findNextRecord();
+  return at < 0 ? undefined : at;
 }
 
-function throwDamaged(segment: Segment): never {
-  throw segment.damageError();
-}
-
-function wrongOrderError(number: number): PeersterError {
-  return diskFailed(
-    `${segmentName(number)} does not follow the previous segment, possibly because files from two backups were mixed`,
-  );
-}
-
-function diskFailed(message: string): PeersterError {
-  return new PeersterError('DISK_FAILED', `${message}; ${RECOVERY_ADVICE}`);
-}
-
-/** Receives the messages of a log while the log is being read. */
-interface MessageReader {
-  /**
-   * Called for each message. The `record` object is reused after the call, but its underlying bytes remain valid.
-   * `position` is undefined for a route rumor.
-   */
-  onMessage(record: MessageRecord, position: number | undefined): void;
+function summarizeRow({ kind, origin, id, detail, size }: IndexRow): EntrySummary {
+  return { kind, origin, id, firstId: kind === 'gap' ? detail : id, topic: '', size };
 }
 
 /** The value of a `nextId` record that removes its origin from the state of the log. */
@@ -337,14 +470,14 @@ export class LogState {
     else this.metadata.set(key, value);
   };
 
-  /** Applies the current record of a segment to the state, and passes message records to `reader`. */
-  read({ kind, body }: Segment, reader: MessageReader): void {
-    if (kind === RecordKind.message) {
-      const { record } = this;
-      record.open(body, this.setMetadata);
-      reader.onMessage(record, this.add(record));
-    } else if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
+  /** Applies the current record of a segment to the state. Returns a message record, which the next call reuses. */
+  read({ kind, body }: Segment): MessageRecord | undefined {
+    if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
+    if (kind !== RecordKind.message) return undefined;
+    this.record.open(body, this.setMetadata);
+    this.add(this.record);
+    return this.record;
   }
 
   /** Raises an origin's next ID, or removes the origin if `nextId` is `FORGOTTEN_ID`. */
@@ -353,77 +486,5 @@ export class LogState {
     const end = this.ends.get(origin);
     if (end === undefined) this.ends.set(origin, { nextId });
     else if (nextId > end.nextId) end.nextId = nextId;
-  }
-}
-
-/**
- * Reads every intact record of a damaged log, even if segments are missing. Yields after each segment.
- *
- * @param onDamage Called for each damaged range that is skipped.
- * @returns The state at the end of the log.
- */
-export function* salvageLog(
-  disk: LogDisk,
-  reader: LogReader,
-  onDamage: (description: string) => void,
-): Generator<void, LogState> {
-  const state = new LogState();
-  const numbers = listSegments(disk);
-  const ends = findEnds(disk, numbers);
-  reader.onStart(0, new Map());
-  for (const number of numbers) {
-    const segment = Segment.load(disk, number);
-    const end = ends.get(number) ?? segment.bytes.length;
-    for (const record of readIntactRecords(segment, end, onDamage))
-      if (record.kind !== RecordKind.start) state.read(record, reader);
-    yield;
-  }
-  return state;
-}
-
-/**
- * The `dataLossReason` that is recorded after damaged ranges have been removed from a log. The string is part of the
- * on-disk format, so it must not change.
- */
-export const DAMAGE_SKIPPED_REASON = 'parts of the log were damaged and left out';
-
-/**
- * Reads a whole log, yielding after each segment. If `onDamage` is set, damaged ranges are skipped. Otherwise, the
- * function throws DISK_FAILED if the log is damaged.
- */
-export function* readOrSalvage(
-  disk: LogDisk,
-  reader: LogReader,
-  onDamage: ((description: string) => void) | undefined,
-): Generator<void, Pick<LogContents, 'state' | 'dataLossReason'>> {
-  if (onDamage === undefined) return yield* new LogRecovery(disk, reader).read();
-  return { state: yield* salvageLog(disk, reader, onDamage), dataLossReason: DAMAGE_SKIPPED_REASON };
-}
-
-/**
- * Returns the valid length of each segment, as recorded by the following segment. An earlier recovery discarded any
- * bytes beyond that length.
- */
-function findEnds(disk: LogDisk, numbers: readonly number[]): ReadonlyMap<number, number> {
-  const starts = numbers
-    .map((number) => Segment.loadHead(disk, number).readStart())
-    .filter((start) => start !== undefined);
-  return new Map(starts.map(({ previous, previousEnd }) => [previous, previousEnd]));
-}
-
-/** Yields the segment once for each intact record, and reports the damaged ranges between records. */
-function* readIntactRecords(
-  segment: Segment,
-  end: number,
-  onDamage: (description: string) => void,
-): Generator<Segment> {
-  while (segment.at < end) {
-    if (segment.next()) yield segment;
-    else {
-      const from = segment.at;
-      const next = segment.findNextRecord();
-      segment.at = next < 0 ? end : next;
-      onDamage(`${segmentName(segment.number)}: skipped damaged bytes ${from} to ${segment.at}`);
-    }
   }
 }

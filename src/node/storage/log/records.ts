@@ -66,6 +66,7 @@ const RAW = 0x42;
 const METADATA = 0x4a;
 const RUMOR = 0x52;
 const REQUEST_KEY = 0x58;
+const POSITION = 0x60;
 const FIRST_ID = 0x78;
 const IS_RETRY = 0xb8;
 const DATA = 0xc2;
@@ -94,11 +95,22 @@ export function withAcceptance<From>(
   return { kind, message, receivedFrom, at, requestKey } as DurableEntry<From>;
 }
 
-export function encodeMessage(entry: StoredEntry, metadata: readonly MetadataRecord[]): Uint8Array {
+/** An `EntrySummary` that can describe the placeholder of a damaged rumor (see `MessageRecord.isPlaceholder`). */
+export interface StoredSummary extends EntrySummary {
+  readonly isPlaceholder?: boolean;
+}
+
+export function summarizeStored(entry: StoredEntry): StoredSummary {
+  const isPlaceholder = entry.kind === 'gap' && entry.gap.reason === 'damaged' && entry.gap.lastId > 0;
+  return isPlaceholder ? { ...summarize(entry), kind: 'rumor', isPlaceholder } : summarize(entry);
+}
+
+export function encodeMessage(entry: StoredEntry, position: number, metadata: readonly MetadataRecord[]): Uint8Array {
   return encodeBody((target) => {
     let end = writeEntry(target, entry);
     if (entry.receivedFrom !== undefined) end = writeTextField(target, end, RECEIVED_FROM, entry.receivedFrom);
     end = writeUintField(target, end, TIME, entry.at);
+    end = writeUintField(target, end, POSITION, position);
     if (entry.requestKey !== undefined) end = writeUintField(target, end, REQUEST_KEY, entry.requestKey);
     if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
     for (const { key, value } of metadata) {
@@ -220,6 +232,9 @@ export class MessageRecord implements EntrySummary {
   private destination: string | undefined;
   receivedFrom: string | undefined;
   time = 0;
+  position = 0;
+  /** Whether compaction has left this record in the place of a damaged rumor, which it counts as. */
+  isPlaceholder = false;
 
   /**
    * Points this object to the record body at the reader's position. Calls `onMetadata` for each metadata record that is
@@ -232,7 +247,14 @@ export class MessageRecord implements EntrySummary {
     this.attributes = NO_ATTRIBUTES;
     this.raw = this.cluster = this.destination = this.receivedFrom = this.requestKey = undefined;
     this.readFields(reader, onMetadata);
+    this.refineKind();
+  }
+
+  private refineKind(): void {
     if (this.kind === 'rumor' && this.payload.length === 0) this.kind = 'route';
+    this.isPlaceholder =
+      this.kind === 'gap' && this.id > 0 && readText(this.payload, 0, this.payload.length) === 'damaged';
+    if (this.isPlaceholder) this.kind = 'rumor';
   }
 
   /** Reads the fields of the record or of its embedded RumorMessage, which has the same tags except for `RUMOR_DATA`. */
@@ -255,6 +277,7 @@ export class MessageRecord implements EntrySummary {
       else if (tag === RAW) this.raw = reader.view();
       else if (tag === METADATA) onMetadata(readNested(reader, readMetadata));
       else if (tag === REQUEST_KEY) this.requestKey = reader.uint53();
+      else if (tag === POSITION) this.position = reader.uint53();
       else if (tag === FIRST_ID) this.firstId = reader.uint32();
       else if (tag === IS_RETRY) this.isRetry = reader.uint32() !== 0;
       else if (tag === CLUSTER_FIELDS_TAG) [this.cluster, this.attributes] = readClusterFields(reader);
@@ -287,8 +310,8 @@ export class MessageRecord implements EntrySummary {
     const { kind, origin, firstId, id, cluster, destination, receivedFrom, time: at } = this;
     const payload = this.isBinary ? this.payload : readText(this.payload, 0, this.payload.length);
     const raw = this.raw && new Uint8Array(this.raw);
-    if (kind === 'gap')
-      return { kind, origin, gap: { firstId, lastId: id, reason: payload as GapReason }, receivedFrom, at };
+    if (kind === 'gap' || this.isPlaceholder)
+      return { kind: 'gap', origin, gap: { firstId, lastId: id, reason: payload as GapReason }, receivedFrom, at };
     if (kind === 'route') return { kind, rumor: routeRumor(origin, id, raw, cluster), receivedFrom, at };
     const content = createContent(payload, this.attributes);
     if (kind !== 'rumor') return { kind: 'message', message: { kind, origin, content, destination }, receivedFrom, at };

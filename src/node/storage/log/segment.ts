@@ -3,9 +3,9 @@
 // A segment file starts with a header that contains a magic string and a random salt. Groups of records follow (see
 // records.ts). The first group contains the start record and the snapshot.
 
-import { PeersterError } from '../../../core/protocol/errors.js';
 import { ProtobufReader } from '../../../wire/protobuf.js';
 import type { LogDisk } from './log-disk.js';
+import { readNow } from './read-cache.js';
 import {
   findRecordEnd,
   GROUP_HEADER_BYTES,
@@ -17,6 +17,7 @@ import {
   type SegmentStart,
   writeUint32,
 } from './records.js';
+import { ignoreError, openIfPresent, readAndClose } from './scan-file.js';
 
 /** The first line of every segment file, which includes the format version. */
 const MAGIC = 'peerster log 01\n';
@@ -27,9 +28,6 @@ const MAGIC = 'peerster log 01\n';
 export const FILE_HEADER_BYTES = MAGIC.length + 3 * 4;
 /** Number of bytes at the start of a segment file that are guaranteed to contain the start record. */
 const HEAD_BYTES = 4_096;
-/** Recovery instructions that are appended to errors about a damaged log. */
-export const RECOVERY_ADVICE =
-  'restore a backup with "peerster log restore --replace", or salvage the readable records with "peerster log compact --skip-damaged"';
 /** Size of a disk sector, the unit that a disk writes or loses atomically. */
 const SECTOR_BYTES = 512;
 
@@ -41,9 +39,13 @@ export function indexName(number: number): string {
   return segmentName(number).replace('.segment', '.index');
 }
 
-/** Returns the numbers of the log's segments in ascending order. */
-export function listSegments(disk: LogDisk): number[] {
-  const names = disk.list().filter((name) => /^\d{8,}\.segment$/.test(name));
+export function repairName(number: number): string {
+  return segmentName(number).replace('.segment', '.repair');
+}
+
+/** Returns the numbers of the segments that have a file of one kind, in ascending order. */
+export function listSegments(disk: LogDisk, nameOf = segmentName): number[] {
+  const names = disk.list().filter((name) => name === nameOf(Number.parseInt(name, 10)));
   return names.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
 }
 
@@ -75,20 +77,16 @@ export class Segment {
     /** Size of the file, in bytes. `bytes` may contain only a prefix of the file. */
     readonly size: number,
     readonly bytes: Uint8Array,
+    salt: number | undefined,
   ) {
-    this.salt = hasMagic(bytes) ? readSalt(bytes) : findSalt(bytes);
+    this.salt = salt ?? (hasMagic(bytes) ? readSalt(bytes) : findSalt(bytes));
   }
 
-  /** Loads up to `maxBytes` of a segment file into memory. Disk errors propagate to the caller. */
-  static load(disk: LogDisk, number: number, maxBytes = Number.POSITIVE_INFINITY): Segment {
-    const file = disk.open(segmentName(number));
-    try {
-      const bytes = new Uint8Array(Math.min(file.size, maxBytes));
-      file.read(0, bytes);
-      return new Segment(number, file.identity, file.size, bytes);
-    } finally {
-      file.close();
-    }
+  /** Loads up to `maxBytes` of a segment file. A missing file is empty, and unreadable blocks contain zeros. */
+  static load(disk: LogDisk, number: number, maxBytes = Number.POSITIVE_INFINITY, salt?: number): Segment {
+    const file = openIfPresent(disk, segmentName(number));
+    const { identity = '', size = 0 } = file ?? {};
+    return new Segment(number, identity, size, readNow(readAndClose(file, 0, maxBytes, ignoreError)), salt);
   }
 
   /** Loads just enough of a segment file to call `readStart`. */
@@ -96,13 +94,14 @@ export class Segment {
     return Segment.load(disk, number, HEAD_BYTES);
   }
 
-  /** Loads enough of a segment file to read a snapshot with this number of records. */
-  static loadSnapshot(disk: LogDisk, number: number, records: number): Segment {
+  /** Loads enough of a segment file to read a snapshot with this number of records, unless it is damaged. */
+  static loadSnapshot(disk: LogDisk, number: number, records: number): Segment | undefined {
     for (let maxBytes = HEAD_BYTES; ; maxBytes *= 8) {
       const segment = Segment.load(disk, number, maxBytes);
       let count = 0;
       for (segment.readStart(); count < records && segment.next(); ) count++;
-      if (count === records || maxBytes >= segment.size) return segment;
+      if (count === records && segment.readStart() !== undefined) return segment;
+      if (maxBytes >= segment.size) return undefined;
     }
   }
 
@@ -161,11 +160,11 @@ export class Segment {
     return false;
   }
 
-  damageError(): PeersterError {
-    return new PeersterError(
-      'DISK_FAILED',
-      `${segmentName(this.number)} is damaged at byte ${this.at}, within data that was already synced; ${RECOVERY_ADVICE}`,
-    );
+  /** Whether the damaged bytes from `at` up to `to` could contain a message. */
+  mayHideMessage(to: number): boolean {
+    const { at, bytes } = this;
+    const isMetadata = bytes[at + 7] === RecordKind.metadata && !this.hasZeroedSector;
+    return to - at > GROUP_HEADER_BYTES && !isMetadata;
   }
 }
 

@@ -5,7 +5,6 @@ import { describe, expect, test } from 'vitest';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { summarize } from '../../../../src/core/rumors/log-entry.js';
-import { salvageLog } from '../../../../src/node/storage/log/read-log.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
 import { replayHint, seeds } from '../../../support/seeds.js';
 import { message, openLog, RecordingReader, range, saveEach, storedText, textsOf } from './test-log.js';
@@ -13,7 +12,7 @@ import { TestLogDisk } from './test-log-disk.js';
 
 /**
  * Returns the log of a killed node with messages 1 to 9. The last three messages form one group, which starts at offset
- * `lastGroup`.
+ * `lastGroup`. The node was killed before it indexed that group.
  */
 function killedLog(): { disk: TestLogDisk; lastGroup: number } {
   const disk = new TestLogDisk();
@@ -23,6 +22,7 @@ function killedLog(): { disk: TestLogDisk; lastGroup: number } {
   for (const id of [7, 8, 9]) store.append(message(id));
   store.flush();
   disk.run();
+  disk.indexes.files.get(1)?.pop();
   return { disk, lastGroup };
 }
 
@@ -61,7 +61,7 @@ describe('log recovery with a damaged tail', () => {
     );
   });
 
-  test('log recovery treats zeroed sectors as corruption if the machine has not rebooted, and as possible data loss if it has', () => {
+  test('log recovery treats zeroed sectors as damage if the index lists their messages, and otherwise as possible data loss', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -70,7 +70,8 @@ describe('log recovery with a damaged tail', () => {
     store.flush();
     disk.run();
     disk.newest.bytes.fill(0, Math.ceil(end / 512) * 512);
-    expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000001\.segment is damaged/);
+    expect(tryToOpen(disk.afterKill())).toMatch(/^1 2 .* not 59 not 60$/);
+    disk.indexes.files.clear();
     disk.bootId = 'boot-2';
     const { store: again, read } = openLog(disk);
     expect(read.texts).toEqual(textsOf(range(1, read.texts.length)));
@@ -78,8 +79,9 @@ describe('log recovery with a damaged tail', () => {
     expectAppendable(disk, read.texts);
   });
 
-  test('log recovery reports possible data loss and returns no corrupt message if any bit of the last write is flipped', () => {
+  test('log recovery reports possible data loss and returns no corrupt message if any bit of the last write is flipped after a reboot', () => {
     const { disk: intact, lastGroup } = killedLog();
+    intact.bootId = 'boot-2';
     const found = new Set<string>();
     for (let at = lastGroup; at < intact.newest.bytes.length; at++)
       for (let bit = 1; bit < 256; bit *= 2) {
@@ -96,6 +98,7 @@ describe('log recovery with a damaged tail', () => {
 
   test('log recovery ignores an uncommitted segment file that follows a segment with a damaged tail', () => {
     const { disk, lastGroup } = killedLog();
+    disk.bootId = 'boot-2';
     disk.newest.bytes[lastGroup + 30] = 0;
     const { dataLossReason } = openLog(disk.afterKill()).store;
     expect(dataLossReason).toContain(`${disk.newest.bytes.length - lastGroup - 12} bytes were lost`);
@@ -113,6 +116,7 @@ describe('log recovery with a damaged tail', () => {
       store.flush();
       disk.run();
     }
+    disk.bootId = 'boot-2';
     const { store: again, read } = openLog(flipBit(disk, end + 40, 1));
     expect(read.texts).toEqual(textsOf([1]));
     expect(again.dataLossReason).toMatch(/^the end of the log was damaged/);
@@ -120,6 +124,7 @@ describe('log recovery with a damaged tail', () => {
 
   test('the log keeps reporting possible data loss across crashes until the node saves a new log ID (incarnation)', () => {
     const { disk, lastGroup } = killedLog();
+    disk.bootId = 'boot-2';
     const damaged = flipBit(disk, lastGroup + 20, 1);
     const { store } = openLog(damaged);
     store.setMetadata('incarnation', 'new');
@@ -158,7 +163,7 @@ describe('log recovery with a flipped bit or a zeroed sector at any offset', () 
     ['was closed before a reboot', true, 'boot-2'],
     ['was left by a killed process', false, 'boot-1'],
     ['was left by a machine crash', false, 'boot-2'],
-  ])('log recovery never silently loses messages from a damaged log that %s', (_, isClosed, bootId) => {
+  ])('log recovery keeps the position and the ID of every message in a damaged log that %s', (_, isClosed, bootId) => {
     const intact = new TestLogDisk();
     const { store } = openLog(intact);
     saveEach(intact, store, range(1, 30));
@@ -168,62 +173,41 @@ describe('log recovery with a flipped bit or a zeroed sector at any offset', () 
     const all = range(1, 30).join(' ');
     const silent = [...damaged(intact)].flatMap((disk, at) => {
       const found = tryToOpen(disk);
-      return found === all || found.startsWith('DISK_FAILED') || openLog(disk).store.dataLossReason !== undefined
-        ? []
-        : [`${at}: ${found}`];
+      return found.replaceAll('not ', '') === all ? [] : [`${at}: ${found}`];
     });
     expect(silent).toEqual([]);
   });
 });
 
 describe('log recovery with a damaged header in the newest segment', () => {
-  test.each([
-    [16, 1],
-    [512, 8],
-    [4_096, 67],
-  ])(
-    'the log rejects a segment whose first %i bytes are zeroed, but messages from number %i onward can be salvaged',
-    (bytes, first) => {
-      const disk = new TestLogDisk();
-      saveEach(disk, openLog(disk).store, range(1, 100));
-      disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
-      expect(tryToOpen(disk)).toMatch(
-        /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* "peerster log compact --skip-damaged"$/,
-      );
-      expect(disk.list()).toEqual([segmentName(1)]);
-      expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
-    },
-  );
+  test.each([16, 512, 4_096])('log recovery reads the intact messages without an index if %i bytes are zeroed', (bytes) => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    saveEach(disk, store, range(1, 100));
+    disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
+    disk.indexes.files.clear();
+    const isIntact = (id: number) => (store.catalog.newest?.index?.offsetAt(id - 1) as number) >= bytes;
+    expect(tryToOpen(disk)).toBe(range(1, 100).map((id) => (isIntact(id) ? id : `not ${id}`)).join(' '));
+  });
 
-  test('log recovery reports a truncated header in a committed second segment as corruption', () => {
+  test('the log continues after a second segment with a truncated header', () => {
     const disk = logWithNewSegment();
-    disk.newest.bytes = disk.newest.bytes.slice(0, 40);
-    expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000002\.segment is damaged/);
+    disk.newest.bytes = disk.newest.synced = disk.newest.bytes.slice(0, 40);
+    expectAppendable(disk, [...textsOf(range(1, 9)), '']);
   });
 });
 
 describe('log recovery with damage before synced messages', () => {
-  test('log recovery either rejects the log or restores every message if a bit is flipped at any offset', () => {
+  test.each([true, false])('a flipped bit at any offset costs at most one message (with index: %s)', (hasIndex) => {
     const { disk: intact, lastGroup } = killedLog();
+    if (!hasIndex) intact.indexes.files.clear();
     const found = new Set<string>();
-    for (let at = 0; at < lastGroup; at++)
-      found.add(tryToOpen(flipBit(intact, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
-    expect([...found].sort()).toEqual([
-      '1 2 3 4 5 6 7 8 9',
-      expect.stringMatching(/^DISK_FAILED: 00000001\.segment is damaged at byte N, within data that/),
-    ]);
-  });
-
-  test('salvageLog recovers every message except the one with the flipped bit', () => {
-    const { disk: intact, lastGroup } = killedLog();
-    const found = new Set<string>();
-    for (let at = 28; at < lastGroup; at++) {
-      const { read, damages } = salvage(flipBit(intact, at, 4));
-      found.add(`${damages}: ${idsOf(read)}`);
+    for (let at = 0; at < lastGroup; at++) {
+      const { store, read } = openLog(flipBit(intact, at, 1 << (at % 8)));
+      found.add((hasIndex && store.dataLossReason) || idsOf(read));
     }
-    const all = range(1, 9);
-    const withoutOne = range(1, 6).map((lost) => `1: ${all.filter((id) => id !== lost).join(' ')}`);
-    expect(found).toEqual(new Set([`1: ${all.join(' ')}`, ...withoutOne]));
+    const without = (lost: number) => range(1, 9).map((id) => (id === lost ? `not ${id}` : id)).join(' ');
+    expect(found).toEqual(new Set(range(0, 6).map(without)));
   });
 
   test("log recovery does not mistake a payload for log records unless the payload uses the segment's checksum salt", () => {
@@ -251,8 +235,8 @@ describe('log recovery with damage before synced messages', () => {
     const { at } = placeOf(new Uint8Array(1_000).fill(0xab), () => 1);
     const payload = fake.slice(at, at + 1_000); // Keep each forged record at the offset that it had in its own file.
     const tryWith = (salt: number) => tryToOpen(flipBit(placeOf(payload, () => salt).disk, at - 2, 1));
-    expect(tryWith(1)).toBe('1');
-    expect(tryWith(99)).toMatch(/within data that was already synced/);
+    expect(tryWith(1)).toBe('1 not 2');
+    expect(tryWith(99)).toMatch(/ 10 11 /);
   });
 });
 
@@ -262,15 +246,6 @@ function flipBit(disk: TestLogDisk, at: number, bit: number): TestLogDisk {
   copy.newest.bytes[at] = (copy.newest.bytes[at] as number) ^ bit;
   copy.newest.synced = copy.newest.bytes;
   return copy;
-}
-
-/** Salvages a log and returns the readable messages and the number of damaged ranges. */
-function salvage(disk: TestLogDisk): { read: RecordingReader; damages: number } {
-  const read = new RecordingReader();
-  let damages = 0;
-  const steps = salvageLog(disk, read, () => damages++);
-  while (steps.next().done !== true);
-  return { read, damages };
 }
 
 /** Opens a log and returns its message IDs as a string, or the error if opening fails. */

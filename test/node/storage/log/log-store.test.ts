@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { summarize } from '../../../../src/core/rumors/log-entry.js';
 import { portableCrc32 } from '../../../../src/node/storage/crc32.js';
-import { readLog } from '../../../../src/node/storage/log/read-log.js';
+import { readLog, runSteps } from '../../../../src/node/storage/log/read-log.js';
 import {
   findRecordEnd,
   GROUP_HEADER_BYTES,
@@ -79,7 +79,7 @@ describe('LogStore', () => {
         expect(error).toBeUndefined();
         if (syncsRead !== disk.syncs) {
           const read = new RecordingReader();
-          readLog(disk.afterPowerLoss(), read);
+          runSteps(readLog(disk.afterPowerLoss(), read));
           [syncsRead, onDisk] = [disk.syncs, new Set(read.texts)];
         }
         expect(onDisk).toContain(text);
@@ -102,7 +102,7 @@ describe('LogStore', () => {
       if (id % 3 === 0) store.flush();
       if (id % 2 === 0) disk.step();
       const read = new RecordingReader();
-      readLog(disk.afterPowerLoss(), read);
+      runSteps(readLog(disk.afterPowerLoss(), read));
       expect(read.messages.length).toBeGreaterThanOrEqual(store.savedEnd);
     }
     disk.run();

@@ -120,27 +120,15 @@ describe('log segments', () => {
     removeMany(next);
     do {
       let calls = 0;
-      // Only the first deleted segment reappears. Opening the log throws if this leaves a gap.
-      openLog(next.afterTornWrites(() => (calls++ === 0 ? 0.4 : 0.6)));
+      // Only the first deleted segment reappears.
+      expect(openLog(next.afterTornWrites(() => (calls++ === 0 ? 0.4 : 0.6))).store.damage).toEqual([]);
     } while (next.step());
   });
 
-  test('the error for a log with a gap names the missing segment file', () => {
-    const { disk } = segmentedLog();
-    const names = [...disk.files.keys()].sort();
-    disk.files.delete(names[2] as string);
-    expect(captureError(() => openLog(disk))).toMatchObject({
-      code: 'DISK_FAILED',
-      message: expect.stringContaining(`${names[2]} is missing`),
-    });
-  });
-
-  test('opening a log fails if it mixes segment files from different backups', () => {
-    const [old, later] = [segmentedLog({}, 30).disk, segmentedLog({}, 60).disk];
-    const first = segmentName(1);
-    later.files.set(first, old.files.get(first) as never);
-    later.files.get(first)!.bytes = (old.files.get(first) as { bytes: Uint8Array }).bytes.slice(0, 5_000);
-    expect(() => openLog(later)).toThrow(/damaged|different backups/);
+  test('opening a log fails if its segment files are out of order', () => {
+    const { disk } = segmentedLog({}, 90);
+    disk.files.set(segmentName(2), disk.files.get(segmentName(3)) as never);
+    expect(captureError(() => openLog(disk))).toMatchObject({ code: 'DISK_FAILED', message: expect.stringContaining('two backups') });
   });
 });
 

@@ -53,6 +53,7 @@ export class TestLogDisk implements LogDisk {
   }
 
   open(name: string): LogFile {
+    if (!this.files.has(name)) throw new Error(`${name} does not exist`);
     return new TestLogFile(this, this.files.get(name) as StoredFile);
   }
 

@@ -3,7 +3,7 @@
 import { routeRumor, rumor } from '../../../../src/core/protocol/packet.js';
 import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
 import { type LogStore, type LogStoreOptions, openLogStore } from '../../../../src/node/storage/log/log-store.js';
-import { type LogReader, readLog } from '../../../../src/node/storage/log/read-log.js';
+import { type LogReader, readLog, runSteps } from '../../../../src/node/storage/log/read-log.js';
 import type { MessageRecord, StoredEntry } from '../../../../src/node/storage/log/records.js';
 import { textOf } from '../../../support/messages.js';
 import type { TestLogDisk } from './test-log-disk.js';
@@ -39,7 +39,7 @@ export interface OpenedLog {
 export function openLog(disk: LogDisk, options: Partial<LogStoreOptions> = {}): OpenedLog {
   const read = new RecordingReader();
   const all = { sync: 'always', retention: {}, now: () => 1_000, random: () => 0x1234_5678, ...options } as const;
-  readLog(disk, read);
+  runSteps(readLog(disk, read));
   return { store: openLogStore(disk, all), read };
 }
 

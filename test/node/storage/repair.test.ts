@@ -1,0 +1,149 @@
+// Tests how a running node handles damaged records, and how its peers get past them.
+
+import { describe, expect, test } from 'vitest';
+import type { Peer } from '../../../src/core/protocol/peer.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
+import { repairName, segmentName } from '../../../src/node/storage/log/segment.js';
+import { NodeHarness, peer } from '../../core/node-harness.js';
+import { textOf } from '../../support/messages.js';
+import { range } from './log/test-log.js';
+import { TestLogDisk } from './log/test-log-disk.js';
+import { StorageHarness } from './storage-harness.js';
+
+const IDS = range(1, 200);
+const TEXTS = IDS.map((id) => `<${id}>`);
+const RUMORS = IDS.map((id) => rumor('Bob', id, `<${id}>`.padEnd(100)));
+
+/** Returns the disk of a stopped node that has Bob's messages in several segments. */
+function fillDisk(): TestLogDisk {
+  const disk = new TestLogDisk();
+  const ann = new StorageHarness(disk, { seed: 1 });
+  for (const each of RUMORS) ann.node.receive(peer(2), each);
+  ann.save();
+  ann.close();
+  return disk.afterKill();
+}
+
+function flip(disk: TestLogDisk, ...ids: number[]): TestLogDisk {
+  for (const { bytes } of disk.files.values())
+    for (const id of ids) {
+      const at = Buffer.from(bytes).indexOf(`<${id}> `);
+      if (at >= 0) bytes[at] = (bytes[at] as number) ^ 1;
+    }
+  return disk;
+}
+
+/** Returns what a client reads at each position. */
+function read({ node: { log } }: NodeHarness): string[] {
+  return range(log.oldest, log.end - 1).map((position) => {
+    const entry = log.read(position);
+    if (entry === undefined) return 'waiting';
+    return entry.kind === 'gap' ? `${entry.gap.reason} ${entry.gap.firstId}-${entry.gap.lastId}` : textOf(entry.message).trim();
+  });
+}
+
+const withGaps = (reason: string, ids: number[]) => IDS.map((id) => (ids.includes(id) ? `${reason} ${id}-${id}` : `<${id}>`));
+
+/** Ann, who has a disk, and her neighbors. */
+class Star {
+  readonly ann: StorageHarness;
+  private readonly nodes = new Map<Peer, NodeHarness>();
+  private readonly settings;
+
+  constructor(disk: TestLogDisk, extensions = 1) {
+    this.settings = { antiEntropy: 1_000, extensions };
+    this.ann = new StorageHarness(disk, { seed: 2, settings: this.settings });
+    this.ann.node.node.removePeer(peer(2));
+    this.nodes.set(peer(1), this.ann.node);
+  }
+
+  add(port: number, rumors = RUMORS): NodeHarness {
+    const node = new NodeHarness({ name: `n${port}`, peers: [peer(1)], settings: this.settings });
+    for (const each of rumors) node.receive(peer(1), each);
+    this.nodes.set(peer(port), node.clear());
+    this.ann.node.node.addPeer(peer(port));
+    return node;
+  }
+
+  run(seconds: number): void {
+    for (let step = 0; step < seconds * 50; step++) {
+      this.ann.runTimers();
+      for (const [from, node] of this.nodes)
+        for (const { packet, to } of node.wait(20).takeSent()) this.nodes.get(to)?.receive(from, packet);
+    }
+  }
+}
+
+const fileOf = (disk: TestLogDisk, number: number) => disk.files.get(segmentName(number)) as { bytes: Uint8Array };
+
+const FAULTS: Record<string, (disk: TestLogDisk) => unknown> = {
+  'flipped bits': (disk) => flip(disk, 1, 70, 71, 200),
+  'flipped bits and no indexes': (disk) => flip(disk, 1, 70, 71, 199).indexes.files.clear(),
+  'a zeroed sector at the start of every segment': (disk) => {
+    for (const { bytes } of disk.files.values()) bytes.fill(0, 0, 512);
+  },
+  'a truncated segment': (disk) => (fileOf(disk, 2).bytes = fileOf(disk, 2).bytes.slice(0, 1_000)),
+  'a missing oldest segment': (disk) => disk.files.delete(segmentName(1)),
+  'a missing newest segment': (disk) => disk.files.delete(segmentName(disk.files.size)),
+  'a missing segment and index': (disk) => disk.files.delete(segmentName(2)) && disk.indexes.files.delete(2),
+  'read errors': (disk) => {
+    const open = disk.open.bind(disk);
+    const read = (): never => {
+      throw new Error('EIO: i/o error, read');
+    };
+    disk.open = (name) => Object.assign(open(name), name === segmentName(2) ? { read } : {});
+  },
+};
+
+describe('a node with a damaged log', () => {
+  test.each(Object.keys(FAULTS))('a node with %s restores its messages in place and keeps the copies', (fault) => {
+    const disk = fillDisk();
+    FAULTS[fault]?.(disk);
+    const star = new Star(disk);
+    star.add(3);
+    expect(read(star.ann.node)).toContain('waiting');
+    star.run(3);
+    expect(read(star.ann.node)).toEqual(TEXTS);
+    expect([star.ann.failures, star.ann.storage.isNewIncarnation]).toEqual([[], false]);
+    expect(star.ann.damage[0]).toMatch(/segment is damaged at byte/);
+    expect(read(new Star(disk.afterPowerLoss()).ann.node)).toEqual(TEXTS);
+  });
+
+  test.each([1, 0])('readers get a gap until a peer with the message returns (extensions: %i)', (extensions) => {
+    const star = new Star(flip(fillDisk(), 5, 9), extensions);
+    read(star.ann.node);
+    star.run(0.2);
+    expect(read(star.ann.node)).toEqual(withGaps('damaged', [5, 9]));
+    star.run(20);
+    star.add(3);
+    star.run(15);
+    expect(read(star.ann.node)).toEqual(TEXTS);
+  });
+
+  test('a joiner promptly skips exactly the damaged messages', () => {
+    const ids = IDS.filter((id) => id % 10 === 0);
+    const star = new Star(flip(fillDisk(), ...ids));
+    const joiner = star.add(3, []);
+    star.run(8);
+    expect(read(joiner)).toEqual(withGaps('unavailable', ids));
+  });
+
+  test('a course node receives no route rumor in place of a damaged message of another origin', () => {
+    const star = new Star(flip(fillDisk(), 3), 0);
+    const joiner = star.add(3, []);
+    star.run(20);
+    expect(joiner.node.nextId('Bob')).toBe(3);
+  });
+
+  test('retention deletes a repair file with its segment', () => {
+    const disk = flip(fillDisk(), 1);
+    const star = new Star(disk);
+    star.add(3);
+    read(star.ann.node);
+    star.run(2);
+    expect(disk.list()).toContain(repairName(1));
+    for (const id of range(201, 260)) star.ann.node.receive(peer(3), rumor('Bob', id, 'x'.repeat(1_000)));
+    star.run(0.1);
+    expect(disk.list()).not.toContain(repairName(1));
+  });
+});
