@@ -93,7 +93,9 @@ describe('peerster log', () => {
   test('log check reports the damaged byte range and the number of readable messages', async () => {
     corruptLog();
     const { status, err } = await run('check', data);
-    expect(err).toMatch(/^00000001\.segment is damaged at byte \d+ \(\d+ bytes, 1 message at offset 1\)\n2 messages are readable\n$/);
+    expect(err).toMatch(
+      /^00000001\.segment is damaged at byte \d+ \(\d+ bytes, 1 message at offset 1\)\n2 messages are readable\n$/,
+    );
     expect(status).toMatch(/is damaged at byte \d+ .*peerster log compact --skip-damaged/);
   });
 
@@ -123,7 +125,10 @@ describe('peerster log', () => {
     expect((await run('export', data, '--skip-damaged')).out).toMatch(/^.*text 2.*\n.*text 3.*\n$/);
     expect((await run('compact', data)).status).toMatch(/is damaged/);
     expect((await run('compact', data, '--skip-damaged')).out).toMatch(/^compacted the log from .* to .*\n$/);
-    expect(await run('check', data)).toMatchObject({ status: 0, err: 'the log has placeholders for 1 damaged message\n' });
+    expect(await run('check', data)).toMatchObject({
+      status: 0,
+      err: 'the log has placeholders for 1 damaged message\n',
+    });
     expect(openLog(openLogDirectory(data)).read.texts).toEqual(['', 'text 2', 'text 3']);
     const kept = readdirSync(data).find((name) => name.startsWith('log.damaged-')) as string;
     expect(readFileSync(join(data, kept, '00000001.segment'), 'latin1')).toContain('ext 1');

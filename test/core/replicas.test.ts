@@ -77,6 +77,12 @@ describe('ReceiptIssuer', () => {
     },
   );
 
+  test('a node does not confirm a batch with a damaged record', () => {
+    const node = open().receive(a, ...messages('x', 'y', 'z'));
+    node.node.rumors.setDamaged('Ann', 2, true);
+    expect(receiptsOf(node.receive(a, receipt()))).toEqual([]);
+  });
+
   test('a node drops malformed receipts', () => {
     const node = open().receive(
       a,

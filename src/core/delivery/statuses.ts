@@ -115,7 +115,11 @@ export function offerOldest(parts: NodeComponents, origins: readonly Origin[], p
   const timeOf = (origin: Origin): number => parts.mode.publishedAtOf?.(origin) ?? 0;
   const oldest = [...origins].sort((a, b) => timeOf(a) - timeOf(b)).slice(0, MAX_OFFERED_ORIGINS);
   for (let at = 0; at < oldest.length; at += MAX_HISTORY_RANGES)
-    offerHistory(parts, oldest.slice(at, at + MAX_HISTORY_RANGES).map((origin) => ({ origin, from: 1 })), peer);
+    offerHistory(
+      parts,
+      oldest.slice(at, at + MAX_HISTORY_RANGES).map((origin) => ({ origin, from: 1 })),
+      peer,
+    );
 }
 
 /** Maximum number of origins that `offerOldest` offers in reply to one Status. */

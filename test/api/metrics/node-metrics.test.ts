@@ -47,7 +47,10 @@ async function observe<Control extends NodeControl>(node: Control): Promise<Obse
 
 /** Creates a fake node whose log disk is controlled by the test. */
 function controlWithDisk(logDisk: DiskWithSyncHook): NodeControl {
-  return Object.assign(new FakeControl(), { logDisk, storage: { bytes: 4_096, damagedRecords: { found: 2, unrepaired: 1 } } as StorageControl });
+  return Object.assign(new FakeControl(), {
+    logDisk,
+    storage: { bytes: 4_096, damagedRecords: { found: 2, unrepaired: 1 } } as StorageControl,
+  });
 }
 
 describe('node metrics', () => {

@@ -131,7 +131,7 @@ const DAMAGE: Readonly<Record<string, Damage>> = {
 };
 
 test.each(Object.keys(DAMAGE))(
-  'a node whose log has %s either refuses to start or returns only uncorrupted messages',
+  'a node whose log has %s returns the original message or a gap at every position',
   (kind) => {
     const random = new Random(Object.keys(DAMAGE).indexOf(kind));
     const { disk: intact, messages } = writeLog(random);
@@ -142,18 +142,23 @@ test.each(Object.keys(DAMAGE))(
       const disk = intact.afterKill();
       const [name, other] = [names[random.below(names.length)], names[random.below(names.length)]] as [string, string];
       (DAMAGE[kind] as Damage)(disk.files, name, other, random);
-      const found = tryToStart(disk, random.chance(0.5) ? 1_000_000 : 20);
+      const found = tryToStart(disk);
       if (found !== undefined) starts++;
-      for (const [position, line] of found ?? []) expect(line).toBe(messages.get(position));
+      // Misplaced files are the only reason to refuse a start.
+      if (!kind.includes('replaced')) expect(found?.size).toBe(messages.size);
+      for (const [position, line] of found ?? []) {
+        const original = messages.get(position);
+        expect([original, original?.replace(/^\w+ (\S+ \d+ ).*/s, 'gap $1')]).toContain(line);
+      }
     }
     expect(starts).toBeGreaterThan(0);
   },
 );
 
 /** Starts a node on the disk and returns its messages, or undefined if startup fails with DISK_FAILED. */
-function tryToStart(disk: TestLogDisk, messages: number): ReadonlyMap<number, string> | undefined {
+function tryToStart(disk: TestLogDisk): ReadonlyMap<number, string> | undefined {
   try {
-    return new StorageHarness(disk, { seed: 2, messages }).messages;
+    return new StorageHarness(disk, { seed: 2 }).messages;
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'DISK_FAILED') return undefined;
     throw error;

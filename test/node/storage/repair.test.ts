@@ -1,8 +1,8 @@
 // Tests how a running node handles damaged records, and how its peers get past them.
 
 import { describe, expect, test } from 'vitest';
-import type { Peer } from '../../../src/core/protocol/peer.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
+import type { Peer } from '../../../src/core/protocol/peer.js';
 import { repairName, segmentName } from '../../../src/node/storage/log/segment.js';
 import { NodeHarness, peer } from '../../core/node-harness.js';
 import { textOf } from '../../support/messages.js';
@@ -38,11 +38,14 @@ function read({ node: { log } }: NodeHarness): string[] {
   return range(log.oldest, log.end - 1).map((position) => {
     const entry = log.read(position);
     if (entry === undefined) return 'waiting';
-    return entry.kind === 'gap' ? `${entry.gap.reason} ${entry.gap.firstId}-${entry.gap.lastId}` : textOf(entry.message).trim();
+    return entry.kind === 'gap'
+      ? `${entry.gap.reason} ${entry.gap.firstId}-${entry.gap.lastId}`
+      : textOf(entry.message).trim();
   });
 }
 
-const withGaps = (reason: string, ids: number[]) => IDS.map((id) => (ids.includes(id) ? `${reason} ${id}-${id}` : `<${id}>`));
+const withGaps = (reason: string, ids: number[]) =>
+  IDS.map((id) => (ids.includes(id) ? `${reason} ${id}-${id}` : `<${id}>`));
 
 /** Ann, who has a disk, and her neighbors. */
 class Star {

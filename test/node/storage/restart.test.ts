@@ -177,6 +177,7 @@ test('a node that starts from a copied data directory gets a new log ID (incarna
 test('a node detects a backup that was copied over its data directory, reuses no rumor ID, and resets watches', async () => {
   const first = await start();
   await publish(first, 'one');
+  await expect.poll(() => readdirSync(join(directory, 'data', 'log'))).toContain('00000001.index');
   const backup = snapshot(join(directory, 'data')); // Take the backup while the node is running.
   await publish(first, 'two', 'three');
   const { resumeToken } = await (await startTestServer(first)).client.listMessages({});
@@ -273,6 +274,11 @@ test('a node recovers messages lost to log damage from its neighbors, including 
   await publish(ann, ...texts);
   await publish(bob, ...texts);
   await Promise.all([ann, bob].map((node) => waitForMessages(node, 16)));
+  const listTexts = async (node: UdpNode) =>
+    (await (await startTestServer(node)).client.listMessages({})).messages.map(
+      ({ origin, id, text }) => `${origin} ${id} ${text}`,
+    );
+  const before = await listTexts(ann);
   await close(ann);
   const log = join(directory, 'data', 'log');
   for (const file of readdirSync(log)) {
@@ -284,9 +290,8 @@ test('a node recovers messages lost to log damage from its neighbors, including 
   await compactLog(join(directory, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
 
   const restarted = await start({ settings, peers: [bob.info.gossipAddress] });
-  await waitForMessages(restarted, 16);
-  const withoutPositions = (node: UdpNode): string[] => messagesOf(node).map((line) => line.replace(/^\d+ /, ''));
-  expect(withoutPositions(restarted).sort()).toEqual(withoutPositions(bob).sort());
+  await expect.poll(() => restarted.storage?.damagedRecords, { timeout: 10_000 }).toEqual({ found: 6, unrepaired: 0 });
+  expect(await listTexts(restarted)).toEqual(before);
   await publish(restarted, 'new');
   await waitForMessages(bob, 17);
   expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');

@@ -7,6 +7,7 @@
 // - If the end of the log is uncertain, for example because the log is a restored backup, `dataLossReason` is set.
 
 import type { EntrySummary } from '../../../core/rumors/log-entry.js';
+import { ANY_TOPIC_KEY } from '../../../core/rumors/log-selection.js';
 import { toIndexRow } from './catalog.js';
 import { gapInPlaceOf } from './damaged-records.js';
 import { encodeIndex, pickIdentity, readIndexHead, readSummary, StoredSegment } from './index-file.js';
@@ -167,7 +168,12 @@ class LogRecovery {
       const end = next?.head?.start.previousEnd ?? bytes;
       let summary = stored[at];
       // The state at the end of a segment stands in for a damaged snapshot in the next segment.
-      if (summary !== undefined && bytes >= end && (stored[at + 1] ?? this.readSnapshot(next)) !== undefined)
+      if (
+        summary !== undefined &&
+        bytes >= end &&
+        !hasPlaceholders(summary) &&
+        (stored[at + 1] ?? this.readSnapshot(next)) !== undefined
+      )
         this.state = new LogState(summary.end);
       else summary = yield* this.readSegment(link, end, summary);
       if (this.reader === undefined) this.summaries.push(summary);
@@ -282,10 +288,13 @@ class LogRecovery {
     if (record === undefined) return;
     if (record.kind === 'route') return this.reader?.onMessage(record, undefined);
     summary.lastAt = Math.max(summary.lastAt, record.time);
-    if (this.reader === undefined)
-      summary.add(record, toIndexRow(record, segment.recordAt, segment.at - segment.recordAt), record.receivedFrom);
-    else if (!record.isPlaceholder) this.reader.onMessage(record, position);
-    else this.reader.onMessage({ read: () => this.readCopy(scan, position) ?? record.read() }, position);
+    const copy = this.reader !== undefined && record.isPlaceholder ? this.readCopy(scan, position) : undefined;
+    if (this.reader !== undefined)
+      return this.reader.onMessage(copy === undefined ? record : { read: () => copy }, position);
+    const { number, recordAt: from, at: to } = segment;
+    const row = toIndexRow(record, from, to - from);
+    summary.add(record, row, record.receivedFrom);
+    if (record.isPlaceholder) this.damage.push({ number, from, to, rows: new Map([[position, row]]) });
   }
 
   /**
@@ -420,6 +429,11 @@ class LogRecovery {
 function findIntact(segment: Segment): number | undefined {
   const at = segment.findNextRecord();
   return at < 0 ? undefined : at;
+}
+
+/** Recovery reads a segment with placeholders, so that their repair starts without a reader. */
+function hasPlaceholders({ keys }: StoredSegment): boolean {
+  return keys?.some((key, at) => at % 2 === 0 && key === ANY_TOPIC_KEY) === true;
 }
 
 function summarizeRow({ kind, origin, id, detail, size }: IndexRow): EntrySummary {

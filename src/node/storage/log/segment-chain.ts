@@ -27,8 +27,7 @@ export function findChain(disk: LogDisk): ChainedSegment[] {
     const head = start === undefined ? readIndexHead(disk, number) : { salt: segment.salt, start, metadata: [] };
     const older = head === undefined ? (numbers.findLast((each) => each < number) ?? 0) : head.start.previous;
     if (head === undefined && older === 0 && !numbers.includes(number)) break;
-    // A renamed segment file could otherwise cause an infinite loop.
-    if (older >= number) throw wrongOrderError(number);
+    if (head !== undefined && older !== number - 1) throw wrongOrderError(number);
     chain.push({ number, head, bytes: segment.size, next: chain.at(-1) });
     number = older;
   }

@@ -180,15 +180,22 @@ describe('log recovery with a flipped bit or a zeroed sector at any offset', () 
 });
 
 describe('log recovery with a damaged header in the newest segment', () => {
-  test.each([16, 512, 4_096])('log recovery reads the intact messages without an index if %i bytes are zeroed', (bytes) => {
-    const disk = new TestLogDisk();
-    const { store } = openLog(disk);
-    saveEach(disk, store, range(1, 100));
-    disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
-    disk.indexes.files.clear();
-    const isIntact = (id: number) => (store.catalog.newest?.index?.offsetAt(id - 1) as number) >= bytes;
-    expect(tryToOpen(disk)).toBe(range(1, 100).map((id) => (isIntact(id) ? id : `not ${id}`)).join(' '));
-  });
+  test.each([16, 512, 4_096])(
+    'log recovery reads the intact messages without an index if %i bytes are zeroed',
+    (bytes) => {
+      const disk = new TestLogDisk();
+      const { store } = openLog(disk);
+      saveEach(disk, store, range(1, 100));
+      disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
+      disk.indexes.files.clear();
+      const isIntact = (id: number) => (store.catalog.newest?.index?.offsetAt(id - 1) as number) >= bytes;
+      expect(tryToOpen(disk)).toBe(
+        range(1, 100)
+          .map((id) => (isIntact(id) ? id : `not ${id}`))
+          .join(' '),
+      );
+    },
+  );
 
   test('the log continues after a second segment with a truncated header', () => {
     const disk = logWithNewSegment();
@@ -206,7 +213,10 @@ describe('log recovery with damage before synced messages', () => {
       const { store, read } = openLog(flipBit(intact, at, 1 << (at % 8)));
       found.add((hasIndex && store.dataLossReason) || idsOf(read));
     }
-    const without = (lost: number) => range(1, 9).map((id) => (id === lost ? `not ${id}` : id)).join(' ');
+    const without = (lost: number) =>
+      range(1, 9)
+        .map((id) => (id === lost ? `not ${id}` : id))
+        .join(' ');
     expect(found).toEqual(new Set(range(0, 6).map(without)));
   });
 

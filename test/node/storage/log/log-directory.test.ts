@@ -43,6 +43,7 @@ describe('LogStore on a real directory', () => {
       expect(read.texts).toEqual(textsOf(range(1, id - 1)));
       store.append(message(id));
       await saved(store);
+      await new Promise<void>((resolve) => store.indexWriter.close(resolve));
     }
     expect(readdirSync(logDirectory(directory)).filter((name) => name.includes('.segment'))).toEqual([
       '00000001.segment',

@@ -128,7 +128,10 @@ describe('log segments', () => {
   test('opening a log fails if its segment files are out of order', () => {
     const { disk } = segmentedLog({}, 90);
     disk.files.set(segmentName(2), disk.files.get(segmentName(3)) as never);
-    expect(captureError(() => openLog(disk))).toMatchObject({ code: 'DISK_FAILED', message: expect.stringContaining('two backups') });
+    expect(captureError(() => openLog(disk))).toMatchObject({
+      code: 'DISK_FAILED',
+      message: expect.stringContaining('two backups'),
+    });
   });
 });
 
