@@ -39,6 +39,12 @@ const FEATURES = {
   partitions: [0.35],
   pauses: [0.15],
   'clock offsets': [0.3],
+  'weeks of age': [0.3],
+  'long logs': [0.3, 'disks'],
+  'slow reads': [0.5, 'disks'],
+  'damaged records': [0.4, 'disks'],
+  'full disks': [0.3, 'disks'],
+  'replacement of every member': [0.25],
 } as const;
 
 export type Feature = keyof typeof FEATURES;
@@ -51,6 +57,8 @@ export const MAX_OFFSET_WITH_EXPIRY_MS = 2_000;
 const MAX_OFFSET_MS = 3_600_000;
 /** Maximum duration of a sync on a stalled disk. */
 export const MAX_STALL_MS = 8_000;
+/** The settings that limit the cache in runs with long logs. */
+const SMALL_CACHE = { maxLogEntries: 8, maxLogBytes: 10_000 };
 
 /** The configuration of one node and its machine. */
 export interface Machine {
@@ -58,6 +66,8 @@ export interface Machine {
   /** The simulation changes the sync latency to stall the disk. */
   readonly disk: { -readonly [Field in keyof DiskBehavior]: DiskBehavior[Field] };
   readonly clockOffsetMs: number;
+  /** Whether the node fetches all history and never deletes any. */
+  readonly keepsAll: boolean;
 }
 
 /** The features that a seed has drawn, and the source of the parameters that depend on them. */
@@ -86,11 +96,6 @@ export class Features {
     return this.drawn.has(feature);
   }
 
-  /** Maximum time that a disk takes to delete a file that retention has removed, in milliseconds. */
-  get maxDeletionMs(): number {
-    return this.has('slow disks') ? 2 * MAX_STALL_MS : 500;
-  }
-
   drawMachine(index: number): Machine {
     const { random } = this;
     const isSmall = this.has('unequal retention') && random.chance(0.7);
@@ -102,15 +107,21 @@ export class Features {
     return {
       node: {
         name: `n${index}`,
-        settings: { ...(isSmall && retention), ...(declines && { joinHistory: drawFrom(random, [0, 3]) }) },
+        settings: {
+          ...(this.has('long logs') && SMALL_CACHE),
+          ...(isSmall && retention),
+          ...(declines && { joinHistory: drawFrom(random, [0, 3]) }),
+        },
       },
       disk: {
         ...RELIABLE_DISK,
         syncLatency: { min: 1, max: this.has('slow disks') ? drawFrom(random, [10, 300]) : 10 },
+        readLatency: this.has('slow reads') ? drawFrom(random, [1, 10, 100]) : 0,
         powerLoss: 0.5,
         ...(isSmall && { retentionSize: 4_000 + random.below(16_000) }),
       },
       clockOffsetMs: this.has('clock offsets') ? random.below(2 * maxOffset) - maxOffset : 0,
+      keepsAll: !isSmall && !declines,
     };
   }
 

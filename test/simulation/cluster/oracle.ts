@@ -6,34 +6,37 @@
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
 // - `false failure`: load alone causes no failure report.
 // - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
+// - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
-// evicts, and the bytes on the disks. It does not read version vectors, acknowledgments or backlogs.
+// deletes, what a client of each node reads, and the bytes on the disks. It does not read version vectors,
+// acknowledgments or backlogs.
 
 import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { Member } from '../../../src/core/protocol/member.js';
 import type { MessageLog } from '../../../src/core/rumors/log.js';
 import { type LogEntry, summarize } from '../../../src/core/rumors/log-entry.js';
+import type { VisibleEntry } from '../../../src/node/log-reader.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
-import type { VirtualLogDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
 import { textOf } from '../../support/messages.js';
 import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
+import { LogClient } from './log-client.js';
+import { labelOf, listStoredLabels } from './payloads.js';
 import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
 import { formatTime, type Report } from './report.js';
 
-/** Time that an origin must have left before it expires for its messages to be owed, in milliseconds. */
+/** Time that an origin must have left before it expires for gaps to be owed for its deleted messages, in milliseconds. */
 const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
 /** Time for which a stopping node may rely on a confirmation from a neighbor, in milliseconds. */
 const CONFIRMATION_MS = 1_000;
-/** Matches the label at the start of each payload, by which the oracle finds messages on a disk. */
-const LABEL_PATTERN = /<message \d+>/g;
 
 interface Message extends CheckedMessage {
   readonly publishedAt: number;
   /** The time at which each node first received the message. */
   readonly receivedAt: Map<number, number>;
   isAcknowledged: boolean;
+  hasDamagedCopy?: boolean;
   /** The node whose graceful stop discarded the last copy without reporting it. */
   droppedBy?: number | undefined;
 }
@@ -45,14 +48,15 @@ export interface Entry {
   readonly at: number;
   /** Whether the node published the message, as opposed to fetching it back from its peers. */
   readonly isOwn: boolean;
+  /** Number of entries that were saved when this entry was appended. */
+  readonly savedBefore: number;
+  isDamaged?: boolean;
+  /** Whether a client has received a gap in place of the damaged message. */
+  isUnrepaired?: boolean;
 }
 
-/** A message that a node has retained since the time `at`. */
-interface Copy {
-  readonly message: Message;
-  readonly at: number;
-  readonly isInMemory: boolean;
-}
+type Copy = Entry & { readonly message: Message };
+type IdRange = Pick<CheckedGap, 'epoch' | 'firstId' | 'lastId'>;
 
 /** One log, including the entries that it has evicted. A restart continues the log only if the disk is intact. */
 interface Log {
@@ -61,16 +65,17 @@ interface Log {
   readonly entries: Entry[];
   /** The log of the running node, or undefined if the node is not running. */
   live: MessageLog | undefined;
-  /** Number of entries that have been evicted from memory. */
+  /** Number of entries that retention has deleted. */
   evictedCount: number;
   /** Number of entries that a watcher has been able to read. */
   visibleCount: number;
-  /** The labels of the messages that are on the disk, or are being written to it. */
-  onDisk: Set<string>;
+  client?: LogClient;
   crashedAt?: number;
 }
 
 export class Oracle {
+  /** Time by which all wall clocks have been moved forward, in milliseconds. */
+  agedMs = 0;
   private readonly checker = new HistoryChecker();
   private readonly messages = new Map<string, Message>();
   /** The latest log of each node. */
@@ -78,7 +83,6 @@ export class Oracle {
   private readonly allLogs: Log[] = [];
   /** The messages that left their publisher's log before any other node had them. */
   private readonly evictions: { readonly message: Message; readonly publisher: number; readonly at: number }[] = [];
-  private readonly watchedDisks = new Set<VirtualLogDisk>();
 
   constructor(
     private readonly network: EmulatedEngine,
@@ -89,7 +93,7 @@ export class Oracle {
 
   /** Returns a copy of the entries of a node's log, to accompany a backup of its disk. */
   copyEntries(node: number): readonly Entry[] {
-    return [...this.logOf(node).entries];
+    return this.logOf(node).entries.map((entry) => ({ ...entry }));
   }
 
   /** Starts to observe a node. `entries` are those of a new or replaced disk, and undefined if the disk is intact. */
@@ -99,11 +103,10 @@ export class Oracle {
       this.logs[node] = {
         name: `${name} (log of ${formatTime(this.network.now)})`,
         mayDecline: settings.joinHistory < this.features.settings.joinHistory,
-        entries: [...entries],
+        entries: entries.map((entry) => ({ ...entry })),
         live,
         evictedCount: 0,
         visibleCount: 0,
-        onDisk: new Set(),
       };
       this.allLogs.push(this.logOf(node));
     }
@@ -114,7 +117,7 @@ export class Oracle {
       this.report.fail('history', `${name} lost durable entries in a restart`);
     const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
     if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
-    this.watchDisk(node);
+    this.readFromBeginning(node);
     // Intercept the entries, because a log may evict them in the step that appends them.
     const append = live.append.bind(live);
     live.append = (entry) => {
@@ -123,21 +126,76 @@ export class Oracle {
     };
   }
 
-  private watchDisk(node: number): void {
-    const disk = this.network.logDisks?.diskOf(node);
-    if (disk === undefined) return;
-    this.logOf(node).onDisk = new Set(disk.list().flatMap((name) => readLabels(disk, name)));
-    if (this.watchedDisks.has(disk)) return;
-    this.watchedDisks.add(disk);
-    const remove = disk.remove.bind(disk);
-    disk.remove = (name, onDone) => {
-      const log = this.logOf(node);
-      const labels = new Set(disk.list().includes(name) ? readLabels(disk, name) : []);
-      for (const label of labels) log.onDisk.delete(label);
-      for (const entry of log.live === undefined ? [] : log.entries.slice(0, log.evictedCount))
-        if (entry.message !== undefined && labels.has(labelOf(entry.message.text))) this.onEvicted(node, entry);
-      remove(name, onDone);
-    };
+  /** Replaces the client of a node with one that starts at the beginning of the log. */
+  readFromBeginning(node: number): void {
+    const log = this.logOf(node);
+    log.client?.close();
+    log.client = new LogClient(log.live as MessageLog, (entry) => this.onRead(node, entry));
+  }
+
+  private onRead(node: number, { position, origin, id, content, gap }: VisibleEntry): void {
+    const entry = this.logOf(node).entries[position] as Entry;
+    const { message } = entry;
+    const isSameOrigin = epochOf(origin) === (message ?? entry.gap)?.epoch;
+    if (isSameOrigin && id === (message?.id ?? entry.gap?.lastId)) {
+      if (content === undefined ? gap?.firstId === entry.gap?.firstId : textOf({ content }) === message?.text) return;
+      if (entry.isDamaged && gap?.firstId === id) return this.onUnrepaired(node, entry);
+    }
+    const expected = message === undefined ? 'a gap' : describe(message);
+    const found = `${gap === undefined ? 'message' : 'gap'} ${formatRange(toEpochName(origin), id)}`;
+    this.report.fail('reading', `n${node} shows the ${found} at position ${position} instead of ${expected}`);
+  }
+
+  private onUnrepaired(node: number, entry: Entry): void {
+    const message = entry.message as Message;
+    if (entry.isUnrepaired) return;
+    entry.isUnrepaired = true;
+    this.report.note('gap', `n${node} shows a gap for its damaged copy of ${labelOf(message.text)}`);
+    this.checkGap(node, { ...message, firstId: message.id, lastId: message.id });
+  }
+
+  /**
+   * Returns the labels of the records that may be damaged. The last write is left out, because recovery cannot tell its
+   * damage from a power failure.
+   */
+  listDamageable(node: number): readonly string[] {
+    const { entries, live, visibleCount } = this.logOf(node);
+    return entries
+      .slice(live?.oldest, entries[visibleCount - 1]?.savedBefore ?? 0)
+      .flatMap(({ message, isDamaged }) => (message === undefined || isDamaged ? [] : labelOf(message.text)));
+  }
+
+  onDamaged(node: number, label: string): void {
+    const message = this.messages.get(label) as Message;
+    message.hasDamagedCopy = true;
+    for (const entry of this.logOf(node).entries) if (entry.message === message) entry.isDamaged = true;
+  }
+
+  /** Returns the labels of the retained messages that the client of a node has received. */
+  listReadable(node: number): ReadonlySet<string> {
+    const { client, live } = this.logOf(node);
+    const retained = [...(client as LogClient).received.values()].filter(
+      ({ position }) => position >= (live as MessageLog).oldest,
+    );
+    return new Set(retained.flatMap(({ content }) => (content === undefined ? [] : labelOf(textOf({ content })))));
+  }
+
+  /** Returns the labels of the messages of which a node has a copy that was never damaged. */
+  listIntact(node: number): readonly string[] {
+    return this.listRetained(node).map(({ message }) => labelOf(message.text));
+  }
+
+  /** Describes the survivors whose clients have not received everything that is in the log or on the disk. */
+  listUnread(): readonly string[] {
+    return this.reachability.active.flatMap((node) => {
+      const { client, entries, evictedCount } = this.logOf(node);
+      const position = entries.findIndex((_, at) => at >= evictedCount && !client?.received.has(at));
+      if (position >= 0) return `the client of n${node} has not received position ${position}`;
+      const disk = this.network.logDisks?.diskOf(node);
+      const stored = new Set(disk && evictedCount > 0 ? listStoredLabels(disk) : []);
+      const hidden = entries.slice(0, evictedCount).find(({ message }) => message && stored.has(labelOf(message.text)));
+      return hidden?.message === undefined ? [] : `n${node} hides ${describe(hidden.message)}, which is on its disk`;
+    });
   }
 
   private onAppended(node: number, entry: LogEntry, isOwn: boolean): void {
@@ -152,13 +210,13 @@ export class Oracle {
         this.checkOnlyCopies(node, gap);
         this.checkGap(node, gap);
       }
-      log.entries.push({ gap, at: now, isOwn });
+      log.entries.push({ gap, at: now, isOwn, savedBefore: log.visibleCount });
       return;
     }
     const received = { ...toEpochName(origin), id, text: textOf(entry.message) };
     const label = labelOf(received.text);
     const known = this.messages.get(label);
-    const first = { publishedAt: now, receivedAt: new Map(), isAcknowledged: false };
+    const first = { publishedAt: now + this.agedMs, receivedAt: new Map(), isAcknowledged: false };
     // A copy that differs from the original gets its own record, so that `HistoryChecker` reports the difference.
     const isSame = known?.epoch === received.epoch && known.id === id && known.text === received.text;
     const message: Message = isSame ? known : { ...received, ...first };
@@ -166,8 +224,7 @@ export class Oracle {
     // A message can still be in transit, or on the disk, when its node has stopped.
     message.droppedBy = undefined;
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
-    if (this.features.has('disks')) log.onDisk.add(label);
-    log.entries.push({ message, at: now, isOwn });
+    log.entries.push({ message, at: now, isOwn, savedBefore: log.visibleCount });
   }
 
   onAcknowledged(origin: string, id: number, text: string): void {
@@ -177,13 +234,14 @@ export class Oracle {
     else message.isAcknowledged = true;
   }
 
-  /** Observes evictions from memory. Call this method after the events of each point in time. */
+  /** Observes deletions and lets the clients read. Call this method after the events of each point in time. */
   poll(): void {
     for (let node = 0; node < this.logs.length; node++) {
       const log = this.logOf(node);
       if (log.live === undefined) continue;
       log.visibleCount = Math.max(log.visibleCount, log.live.durable?.persistedEnd ?? log.live.next);
       while (log.evictedCount < log.live.oldest) this.onEvicted(node, log.entries[log.evictedCount++] as Entry);
+      if (this.network.state(node) === 'up') log.client?.poll();
     }
   }
 
@@ -192,42 +250,31 @@ export class Oracle {
     Object.assign(this.logOf(node), { live: undefined, crashedAt: this.network.now });
   }
 
-  /**
-   * Examines an entry that has left the log in memory or the disk. If that was the last known copy, the publisher may
-   * still keep the message outside its log. `checkOnlyCopies` therefore decides from the outcome.
-   */
+  /** Examines an entry that retention has deleted. `checkOnlyCopies` decides later whether a neighbor has missed it. */
   private onEvicted(node: number, { message, isOwn }: Entry): void {
     if (message === undefined || !isOwn || message.receivedAt.size > 1) return;
-    if (this.logOf(node).onDisk.has(labelOf(message.text))) return;
     this.evictions.push({ message, publisher: node, at: this.network.now });
   }
 
   /** Checks whether a node skips a message because its neighbor, the publisher, has evicted the only copy. */
   private checkOnlyCopies(node: number, gap: CheckedGap): void {
     for (const { message, publisher, at } of this.evictions) {
-      if (!covers(gap, message) || message.receivedAt.size > 1 || this.mayExpire(message)) continue;
+      if (!covers(gap, message) || message.receivedAt.size > 1 || message.hasDamagedCopy) continue;
       if (!this.reachability.listNeighbors(publisher, at).includes(node)) continue;
       const problem = `n${node} skipped ${describe(message)}, which its neighbor n${publisher} evicted at ${formatTime(at)}`;
       return this.report.fail('only copy', problem);
     }
   }
 
-  private checkGap(node: number, gap: CheckedGap): void {
-    const { now, time } = this.network;
+  private checkGap(node: number, gap: IdRange): void {
+    const { now } = this.network;
     for (const source of this.reachability.listSources(node)) {
       const retained = this.listRetained(source).findLast(
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
       );
       if (retained === undefined) continue;
       const problem = `n${node} skipped ${describe(retained.message)}, although n${source} retained it at ${formatTime(now)}`;
-      if (retained.isInMemory) return this.report.fail('needless gap', problem);
-      // Retention may already have removed the message, although the disk has not deleted its file yet.
-      const { live } = this.logOf(source);
-      time.at(now + this.features.maxDeletionMs, () => {
-        const log = this.logOf(source);
-        if (log.live === live && log.onDisk.has(labelOf(retained.message.text)))
-          this.report.fail('needless gap', problem);
-      });
+      return this.report.fail('needless gap', problem);
     }
   }
 
@@ -270,30 +317,31 @@ export class Oracle {
    * Describes the messages that the survivors still lack, with neither a copy nor a gap. A survivor's log must contain
    * a message for it to be owed. Any other message was lost in a crash or a stop, which `finish` checks.
    *
-   * @param healedAt Time at which the last fault ended. Origins that were about to expire at that time are not owed.
+   * @param healedAt Time at which the last fault ended. A deleted message is not owed if its origin was about to
+   *   expire at that time.
    */
   listUndelivered(healedAt: number): readonly string[] {
     const survivors = this.reachability.active;
     const current = new Set(survivors.map((node) => epochOf(this.network.node(node).origin)));
     // A log accounts for each epoch without holes, so the newest message of the epoch stands for all of them.
     const newest = new Map<string, Message>();
+    const retained = new Set(survivors.flatMap((node) => this.listRetained(node).map(({ message }) => message)));
+    const isOwed = (message: Message): boolean =>
+      retained.has(message) || current.has(message.epoch) || !this.mayExpire(message, healedAt);
     for (const { message } of survivors.flatMap((node) => this.logOf(node).entries))
-      if (message !== undefined && message.id > (newest.get(message.epoch)?.id ?? 0))
+      if (message !== undefined && message.id > (newest.get(message.epoch)?.id ?? 0) && isOwed(message))
         newest.set(message.epoch, message);
-    return [...newest.values()]
-      .filter((message) => current.has(message.epoch) || !this.mayExpire(message, healedAt))
-      .flatMap((message) =>
-        survivors
-          .filter((node) => !hasPassed(this.logOf(node), message))
-          .map((node) => `n${node} has neither a copy of nor a gap for ${describe(message)}`),
-      );
+    return [...newest.values()].flatMap((message) =>
+      survivors
+        .filter((node) => !hasPassed(this.logOf(node), message))
+        .map((node) => `n${node} has neither a copy of nor a gap for ${describe(message)}`),
+    );
   }
 
   /** Runs the checks that need the whole run. */
-  finish(healedAt: number): void {
+  finish(): void {
     const { report, checker } = this;
     this.poll();
-    for (const problem of this.listUndelivered(healedAt)) report.fail('delivery', problem);
     for (const node of this.reachability.active) {
       const delivered = new Set(this.logOf(node).entries.map(({ message }) => message));
       for (const message of this.messages.values())
@@ -310,21 +358,17 @@ export class Oracle {
     for (const problem of checker.failures) report.fail('history', problem);
   }
 
-  /** Returns the messages that a node has in memory or on disk. A gap ends the retention of its epoch's earlier IDs. */
+  /** Returns the entries of the intact messages that a node retains. */
   private listRetained(node: number): readonly Copy[] {
-    const { entries, live, onDisk } = this.logOf(node);
-    const gapEnds = new Map(
-      entries.flatMap(({ gap }) => (gap === undefined ? [] : [[gap.epoch, gap.lastId] as const])),
-    );
-    return entries.flatMap(({ message, at }, position) => {
-      if (message === undefined || message.id < (gapEnds.get(message.epoch) ?? 0) || this.mayExpire(message)) return [];
-      const isInMemory = position >= (live as MessageLog).oldest;
-      return isInMemory || onDisk.has(labelOf(message.text)) ? [{ message, at, isInMemory }] : [];
-    });
+    const { entries, live } = this.logOf(node);
+    return entries
+      .slice(live?.oldest)
+      .filter((entry): entry is Copy => entry.message !== undefined && !entry.isDamaged);
   }
 
+  /** Returns whether a node that has deleted a message may also have removed its origin, and then causes no gap. */
   private mayExpire({ publishedAt }: Message, now = this.network.now): boolean {
-    return now + EXPIRY_MARGIN_MS - publishedAt > this.features.settings.originExpiry;
+    return now + this.agedMs + EXPIRY_MARGIN_MS - publishedAt > this.features.settings.originExpiry;
   }
 
   private logOf(node: number): Log {
@@ -332,32 +376,11 @@ export class Oracle {
   }
 }
 
-/** Returns a unique payload of about `bytes` bytes. */
-export function createPayload(number: number, bytes: number): string {
-  return `<message ${number}>`.padEnd(bytes, '.');
-}
-
-/** Returns the labels of the payloads that some bytes contain. */
-export function findLabels(bytes: Uint8Array): readonly string[] {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1').match(LABEL_PATTERN) ?? [];
-}
-
-function labelOf(text: string): string {
-  return text.slice(0, text.indexOf('>') + 1);
-}
-
-function readLabels(disk: VirtualLogDisk, name: string): readonly string[] {
-  const file = disk.open(name);
-  const bytes = new Uint8Array(file.size);
-  file.read(0, bytes);
-  return findLabels(bytes);
-}
-
 function isAcknowledgedOwn({ message, isOwn }: Entry): boolean {
   return isOwn && message?.isAcknowledged === true;
 }
 
-function covers({ epoch, firstId, lastId }: CheckedGap, message: Message): boolean {
+function covers({ epoch, firstId, lastId }: IdRange, message: Message): boolean {
   return epoch === message.epoch && firstId <= message.id && message.id <= lastId;
 }
 

@@ -6,6 +6,8 @@ export type Property =
   | 'needless gap'
   | 'false failure'
   | 'history'
+  | 'reading'
+  | 'replacement'
   | 'membership'
   | 'encryption'
   | 'progress';
@@ -19,6 +21,9 @@ export const EVENT_KINDS = [
   'backup',
   'restored backup',
   'stalled disk',
+  'full disk',
+  'damage',
+  'aging',
   'join',
   'stop',
   'pause',

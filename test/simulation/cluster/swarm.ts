@@ -8,8 +8,9 @@ import { epochOf } from '../../../src/core/protocol/epoch.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { Random } from '../../../src/core/protocol/random.js';
+import { findReadinessProblem } from '../../../src/node/control/readiness.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
-import type { DiskBackup } from '../../../src/testbed/engines/emulated/log-disks.js';
+import type { DiskBackup, VirtualLogDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import type { NodeState } from '../../../src/testbed/scenario/scenario-node.js';
@@ -17,7 +18,8 @@ import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
 import { linksBetween } from '../../support/graphs.js';
 import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine } from './features.js';
-import { createPayload, type Entry, findLabels, Oracle } from './oracle.js';
+import { type Entry, Oracle } from './oracle.js';
+import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
 import { formatTime, Report } from './report.js';
 
@@ -31,6 +33,9 @@ const MAX_BURST_MESSAGES = 300;
 const MAX_CLIENTS = 16;
 /** The node through which the members of a self-organizing cluster join. It may crash, but never leaves for good. */
 const SEED_NODE = 0;
+const WEEK_MS = 7 * 86_400_000;
+/** The messages with which a run with long logs starts. They are six times as large as the smallest cache. */
+const LONG_LOG = { messages: 100, messageBytes: 4_000 };
 
 export interface SwarmResult {
   readonly features: ReadonlySet<Feature>;
@@ -55,6 +60,8 @@ class Swarm {
   private readonly hash = createHash('sha1');
   private partitionId: string | undefined;
   private publishedCount = 0;
+  /** Time by which all wall clocks have been moved forward, in milliseconds. */
+  private agedMs = 0;
   /** Number of clients and stops that have not returned yet. */
   private pendingCalls = 0;
   private encryptedBytes = 0;
@@ -84,7 +91,7 @@ class Swarm {
       behavior: this.faults,
       storage: features.has('disks') ? RELIABLE_DISK : undefined,
       diskBehaviorOf: (node) => this.machineOf(node).disk,
-      clockOffsetOf: (node) => this.machineOf(node).clockOffsetMs,
+      clockOffsetOf: (node) => this.machineOf(node).clockOffsetMs + this.agedMs,
     });
     this.reachability = new Reachability(this.network, features);
     this.oracle = new Oracle(this.network, features, this.reachability, this.report);
@@ -97,6 +104,7 @@ class Swarm {
     const { network, random, features, report } = this;
     const actions = this.listActions();
     await this.wait(drawFrom(random, [0, 5_000, 5_000]));
+    if (features.has('long logs')) this.publish(SEED_NODE, LONG_LOG.messages, LONG_LOG.messageBytes);
     for (let steps = 20 + random.below(20); steps > 0; steps--) {
       const { active } = this.reachability;
       if (random.chance(active.length === 0 ? 1 : 0.2)) await this.recoverNode();
@@ -105,6 +113,8 @@ class Swarm {
     }
     await this.heal();
     await this.checkConvergence();
+    if (features.has('replacement of every member')) await this.replaceEveryMember();
+    this.oracle.finish();
     if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
       report.fail(
         'encryption',
@@ -126,6 +136,10 @@ class Swarm {
       [(node) => this.backUp(node), 2, 'backups'],
       [(node) => this.stallDisk(node), 1, 'slow disks'],
       [() => this.togglePartition(), 2, 'partitions'],
+      [() => this.age(), 1, 'weeks of age'],
+      [(node) => this.oracle.readFromBeginning(node), 1, 'disks'],
+      [(node) => this.damage(node), 3, 'damaged records'],
+      [(node) => this.fillDisk(node), 1, 'full disks'],
     ];
     return actions
       .filter(([, , feature]) => feature === undefined || this.features.has(feature))
@@ -137,6 +151,13 @@ class Swarm {
       this.oracle.poll();
       return false;
     }, ms);
+  }
+
+  /** Waits until a condition holds, but at most for `HEAL_TIMEOUT_MS`. */
+  private async waitUntil(condition: () => boolean, intervalMs: number): Promise<void> {
+    const deadline = this.network.now + HEAL_TIMEOUT_MS;
+    do await this.wait(intervalMs);
+    while (this.network.now < deadline && !condition());
   }
 
   // Observation.
@@ -169,10 +190,10 @@ class Swarm {
 
   private onCreated(node: number): void {
     const { disk, clockOffsetMs, node: scenarioNode } = this.machineOf(node);
-    const { retentionSize, syncLatency } = disk;
+    const { retentionSize, syncLatency, readLatency } = disk;
     const details = {
       ...scenarioNode.settings,
-      ...(this.features.has('disks') && { retentionSize: String(retentionSize), maxSyncMs: syncLatency.max }),
+      ...(this.features.has('disks') && { retentionSize: String(retentionSize), maxSyncMs: syncLatency.max, readLatency }),
       ...(clockOffsetMs !== 0 && { clockOffsetMs }),
     };
     this.report.note('configuration', `n${node} starts with ${JSON.stringify(details)}`);
@@ -187,11 +208,11 @@ class Swarm {
 
   // Actions.
 
-  private publish(node: number, count: number): void {
+  private publish(node: number, count: number, bytes?: number): void {
     const { network, report } = this;
     const { origin } = network.node(node);
     const texts = Array.from({ length: count }, () =>
-      createPayload(++this.publishedCount, this.features.drawMessageBytes()),
+      createPayload(++this.publishedCount, bytes ?? this.features.drawMessageBytes()),
     );
     report.note('publication', `n${node} publishes ${count} messages with ${texts.join('').length} bytes`);
     const queue = texts.values();
@@ -220,6 +241,10 @@ class Swarm {
 
   private async crash(node: number): Promise<void> {
     await this.maybePublish(node);
+    await this.kill(node);
+  }
+
+  private async kill(node: number): Promise<void> {
     this.report.note('crash', `n${node} crashes`);
     this.oracle.onCrashed(node);
     await this.network.crash(node);
@@ -291,7 +316,7 @@ class Swarm {
   }
 
   private backUp(node: number): void {
-    const disk = this.network.logDisks?.diskOf(node)?.backUp() as DiskBackup;
+    const disk = this.diskOf(node).backUp();
     this.report.note('backup', `n${node} is backed up`);
     this.backups.set(node, { disk, entries: this.oracle.copyEntries(node) });
   }
@@ -305,6 +330,32 @@ class Swarm {
     this.report.note('stalled disk', `the disk of n${node} stalls for ${formatTime(ms)}`);
     disk.syncLatency = { min: ms, max: ms };
     this.network.time.at(this.network.now + 1_000, () => void (disk.syncLatency = syncLatency));
+  }
+
+  private fillDisk(node: number): void {
+    this.report.note('full disk', `the disk of n${node} fills up`);
+    this.diskOf(node).fill();
+  }
+
+  /** Damages one record of a node, and sometimes also the copies of the other nodes. */
+  private damage(node: number): void {
+    const { oracle, random } = this;
+    const labels = oracle.listDamageable(node);
+    if (labels.length === 0) return;
+    const label = drawFrom(random, labels);
+    for (const each of random.chance(0.25) ? this.reachability.active : [node]) {
+      if (!oracle.listDamageable(each).includes(label)) continue;
+      this.report.note('damage', `${label} is damaged on the disk of n${each}`);
+      damageRecord(this.diskOf(each), label, random.below(8));
+      oracle.onDamaged(each, label);
+    }
+  }
+
+  /** Moves all wall clocks forward, because simulating weeks of keepalives would take too long. */
+  private age(): void {
+    const weeks = 2 + this.random.below(4);
+    this.report.note('aging', `${weeks} weeks pass`);
+    this.oracle.agedMs = this.agedMs += weeks * WEEK_MS;
   }
 
   private async join(neighbor: number): Promise<void> {
@@ -362,11 +413,39 @@ class Swarm {
     const healedAt = network.now;
     const hasConverged = (): boolean =>
       this.pendingCalls === 0 && oracle.listUndelivered(healedAt).length === 0 && this.listWrongViews().length === 0;
-    do await this.wait(2_000);
-    while (network.now < healedAt + HEAL_TIMEOUT_MS && !hasConverged());
+    await this.waitUntil(hasConverged, 2_000);
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
     for (const problem of this.listWrongViews()) report.fail('membership', problem);
-    oracle.finish(healedAt);
+    for (const problem of oracle.listUndelivered(healedAt)) report.fail('delivery', problem);
+    for (const node of this.reachability.active) oracle.readFromBeginning(node);
+    await this.waitUntil(() => oracle.listUnread().length === 0, 500);
+    for (const problem of oracle.listUnread()) report.fail('reading', problem);
+  }
+
+  /** Replaces each member with an empty one as soon as the previous replacement is ready, as a rolling update does. */
+  private async replaceEveryMember(): Promise<void> {
+    const { network, oracle, report } = this;
+    const members = this.reachability.active;
+    const intact = members.map((node) => new Set(oracle.listIntact(node)));
+    for (const node of members) {
+      await this.kill(node);
+      await this.restart(node, 'lost disk');
+      network.act(node, (core) => core.checkStartup(() => true));
+      const findProblem = (): string | undefined => findReadinessProblem(network.node(node));
+      await this.waitUntil(() => findProblem() === undefined, 100);
+      if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
+      // The only seed and a node without membership are ready without the history.
+      if (!this.features.has('membership') || this.mustReturn(node)) await this.checkConvergence();
+    }
+    await this.checkConvergence();
+    if (members.length < 2 || !members.every((node) => this.machineOf(node).keepsAll)) return;
+    const owed = [...(intact[0] ?? [])].filter((label) => intact.every((labels) => labels.has(label)));
+    for (const node of members) {
+      const readable = oracle.listReadable(node);
+      const lost = owed.filter((label) => !readable.has(label));
+      if (lost.length > 0)
+        report.fail('replacement', `n${node} has lost ${lost.length} messages, including ${lost[0]}`);
+    }
   }
 
   /** Describes the survivors whose live members are not exactly the survivors. */
@@ -401,6 +480,10 @@ class Swarm {
     const machine = this.features.drawMachine(this.machines.length);
     this.machines.push(machine);
     return machine;
+  }
+
+  private diskOf(node: number): VirtualLogDisk {
+    return this.network.logDisks?.diskOf(node) as VirtualLogDisk;
   }
 
   private machineOf(node: number): Machine {

@@ -236,7 +236,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const isMonitored =
       this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS;
     const membership = resolveNodeMembership(scenarioNode, this.options);
-    const clockOffset = this.options.clockOffsetOf?.(index);
+    const { clockOffsetOf } = this.options;
     const options: NodeOptions = {
       name,
       settings,
@@ -248,7 +248,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       simple: strategy.isSimple === true,
       address: `virtual:${index}`,
       now: this.now,
-      toWall: clockOffset === undefined ? undefined : this.time.offsetWallClock(clockOffset),
+      toWall: clockOffsetOf && this.time.offsetWallClock(clockOffsetOf, index),
       random: deriveNodeRandom(this.seeds, name, instance),
       secureRandom: 'seeded',
       peers: createPeerList(index, this.links, this.nodes.peers),

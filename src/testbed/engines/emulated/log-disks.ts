@@ -300,6 +300,16 @@ export class VirtualLogDisk implements LogDisk {
     }
   }
 
+  /** Takes all free space, as another program could. The space returns some time after the first failed write. */
+  fill(): void {
+    this.freeBytes = 0;
+  }
+
+  /** Flips one bit of the synced byte at offset `at` of a file. */
+  flipBit(name: string, at: number, bit: number): void {
+    this.files.get(name)?.flipSyncedBit(at, bit);
+  }
+
   private freeSpace(): void {
     this.freeBytes = this.behavior.capacity;
     this.isCleanupScheduled = false;
@@ -430,6 +440,11 @@ class VirtualFile implements LogFile {
     this.visible = this.synced.copy();
   }
 
+  flipSyncedBit(at: number, bit: number): void {
+    this.visible.flipBit(at, bit);
+    this.synced.flipBit(at, bit);
+  }
+
   /**
    * Flips a random bit in the most recently written data. The header is never corrupted, because the node could not
    * start again without manual repair.
@@ -437,9 +452,7 @@ class VirtualFile implements LogFile {
   flipBit(random: Random): void {
     const start = Math.max(this.headerBytes, Math.min(this.lastWrite, this.size - 1));
     if (start >= this.size) return;
-    const [at, bit] = [start + random.below(this.size - start), random.below(8)];
-    this.visible.flipBit(at, bit);
-    this.synced = this.visible.copy();
+    this.flipSyncedBit(start + random.below(this.size - start), random.below(8));
   }
 }
 

@@ -104,9 +104,9 @@ export class VirtualTime implements Time {
     return VIRTUAL_EPOCH_MS + at;
   }
 
-  /** Returns a variant of `toWall` for a clock that is ahead by `offsetMs`. */
-  offsetWallClock(offsetMs: number): (at: number) => number {
-    return (at) => this.toWall(at) + offsetMs;
+  /** Returns a variant of `toWall` for a node whose clock is ahead by `offsetOf(node)` milliseconds. */
+  offsetWallClock(offsetOf: (node: number) => number, node: number): (at: number) => number {
+    return (at) => this.toWall(at) + offsetOf(node);
   }
 
   get speed(): number {
