@@ -14,7 +14,7 @@ export class Member {
 
   private constructor(
     readonly name: string,
-    readonly epoch: string | undefined,
+    readonly epoch: string,
     readonly connection: Connection,
     private readonly child: ChildProcess,
     private readonly metricsPort: number,
@@ -37,7 +37,9 @@ export class Member {
       child.once('exit', () => reject(new Error(`${name} exited at startup`)));
     });
     const connection = connect((JSON.parse(line) as { uiAddress: string }).uiAddress);
-    return new Member(name, (await connection.node.getNode({})).epoch, connection, child, metricsPort);
+    const self = (await connection.node.listMembers({})).members.find(({ local }) => local);
+    if (self === undefined) throw new Error(`${name} does not list itself as a member`);
+    return new Member(name, self.epoch, connection, child, metricsPort);
   }
 
   /** The highest resident memory of the process so far, in MiB. */
