@@ -193,7 +193,11 @@ class Swarm {
     const { retentionSize, syncLatency, readLatency } = disk;
     const details = {
       ...scenarioNode.settings,
-      ...(this.features.has('disks') && { retentionSize: String(retentionSize), maxSyncMs: syncLatency.max, readLatency }),
+      ...(this.features.has('disks') && {
+        retentionSize: String(retentionSize),
+        maxSyncMs: syncLatency.max,
+        readLatency,
+      }),
       ...(clockOffsetMs !== 0 && { clockOffsetMs }),
     };
     this.report.note('configuration', `n${node} starts with ${JSON.stringify(details)}`);
@@ -430,7 +434,7 @@ class Swarm {
     for (const node of members) {
       await this.kill(node);
       await this.restart(node, 'lost disk');
-      network.act(node, (core) => core.checkStartup(() => true));
+      network.control(node)?.command((core) => core.checkStartup(() => true));
       const findProblem = (): string | undefined => findReadinessProblem(network.node(node));
       await this.waitUntil(() => findProblem() === undefined, 100);
       if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
