@@ -80,7 +80,7 @@ verify-soak:
 	@node scripts/verify/soak.mjs $(ARGS)
 
 ## Restarts and replaces three real members with 2 GB each, and checks delivery, memory, restart time and disk reads.
-## Duration: 10 minutes
+## Duration: 20 minutes
 ## Requires: Linux, 7 GB of free disk space
 ## ARGS: [--megabytes=2000]
 verify-large-log:

@@ -2,7 +2,7 @@
 // one by one, while each member has a client that publishes and a client that reads from the beginning.
 //
 // The same restarts with small logs are the baseline for the restart time. The clients are paced, so that both clusters
-// have the same load. What members read for these clients counts toward the amount that is read for a joiner.
+// have the same load. The payloads that these clients receive do not count toward the amount read for a joiner.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -102,8 +102,10 @@ class Cluster {
     for (const name of NAMES) this.wipe(name);
   }
 
+  /** Number of bytes that the members have read, less the generated payloads that their clients have received. */
   private get readBytes(): number {
-    return [...this.members.values()].reduce((sum, { readBytes }) => sum + readBytes, 0);
+    const delivered = [...this.histories.values()].reduce((sum, { generatedCount }) => sum + generatedCount, 0);
+    return [...this.members.values()].reduce((sum, { readBytes }) => sum + readBytes, 0) - delivered * MESSAGE_BYTES;
   }
 
   private async start(name: string): Promise<StartTimes> {
