@@ -32,7 +32,7 @@ describe('sending under load', () => {
 
     test('a node with many origins checks only a sample of them against a small Status packet, and checks the rest later', () => {
       const node = nodeWithManyOrigins({ amplificationLimit: 3 });
-      expect(countCalls('firstRetainedId', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
+      expect(countCalls('nextIdFor', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
       const received = new Set<string>();
       for (let round = 0; round < 300 && received.size < 1_200; round++) {
         for (const got of node.takeRumors()) received.add(got.rumor.origin);
@@ -44,7 +44,7 @@ describe('sending under load', () => {
     test('a peer cannot make a node compare more origins by sending a Status packet with a reversed name range', () => {
       const node = nodeWithManyOrigins().receive(a, vector());
       const reversed = status([], { kind: 'range', after: 'z', upTo: 'a' });
-      expect(countCalls('firstRetainedId', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
+      expect(countCalls('nextIdFor', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
     });
 
     test('a node stops looking for rumors that a lagging peer is missing when the send window is full', () => {

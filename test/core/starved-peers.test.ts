@@ -166,7 +166,7 @@ test('processing Status packets from 100 different ports costs less than twice a
   );
   const cost = (portOf: (at: number) => number): number => {
     node.wait(300).clear();
-    return countCalls('firstRetainedId', () => {
+    return countCalls('nextIdFor', () => {
       for (let at = 0; at < 100; at++) node.receive(peer(portOf(at)), vector('origin 0', 2));
     });
   };

@@ -118,8 +118,8 @@ export const MUTANTS = [
   {
     name: 'restored-backup-is-not-detected',
     file: 'src/node/storage/log/read-log.ts',
-    find: 'if (identity !== last.identity)',
-    replace: "if (identity === '')",
+    find: 'if (last.size > 0 && head?.start.identity !== last.identity)',
+    replace: "if (last.identity === 'none')",
     testFile: 'test/node/storage/log/log-directory.test.ts',
   },
   {

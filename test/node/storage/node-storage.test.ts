@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -137,30 +136,17 @@ test.each(Object.keys(DAMAGE))(
     const { disk: intact, messages } = writeLog(random);
     const names = [...intact.files.keys()].sort();
     expect(names.length).toBeGreaterThan(3);
-    let starts = 0;
+    const { size } = new StorageHarness(intact.afterKill(), { seed: 2, retentionBytes: 1e6 }).messages;
     for (let time = 0; time < TRIALS_PER_DAMAGE; time++) {
       const disk = intact.afterKill();
       const [name, other] = [names[random.below(names.length)], names[random.below(names.length)]] as [string, string];
       (DAMAGE[kind] as Damage)(disk.files, name, other, random);
-      const found = tryToStart(disk);
-      if (found !== undefined) starts++;
-      // Misplaced files are the only reason to refuse a start.
-      if (!kind.includes('replaced')) expect(found?.size).toBe(messages.size);
-      for (const [position, line] of found ?? []) {
+      const found = new StorageHarness(disk, { seed: 2, retentionBytes: 1e6 }).messages;
+      expect(found.size).toBe(size);
+      for (const [position, line] of found) {
         const original = messages.get(position);
         expect([original, original?.replace(/^\w+ (\S+ \d+ ).*/s, 'gap $1')]).toContain(line);
       }
     }
-    expect(starts).toBeGreaterThan(0);
   },
 );
-
-/** Starts a node on the disk and returns its messages, or undefined if startup fails with DISK_FAILED. */
-function tryToStart(disk: TestLogDisk): ReadonlyMap<number, string> | undefined {
-  try {
-    return new StorageHarness(disk, { seed: 2 }).messages;
-  } catch (error) {
-    if (error instanceof PeersterError && error.code === 'DISK_FAILED') return undefined;
-    throw error;
-  }
-}

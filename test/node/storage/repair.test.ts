@@ -53,7 +53,7 @@ class Star {
   private readonly nodes = new Map<Peer, NodeHarness>();
   private readonly settings;
 
-  constructor(disk: TestLogDisk, extensions = 1) {
+  constructor(disk: TestLogDisk, extensions = true) {
     this.settings = { antiEntropy: 1_000, extensions };
     this.ann = new StorageHarness(disk, { seed: 2, settings: this.settings });
     this.ann.node.node.removePeer(peer(2));
@@ -101,18 +101,19 @@ const FAULTS: Record<string, (disk: TestLogDisk) => unknown> = {
 describe('a node with a damaged log', () => {
   test.each(Object.keys(FAULTS))('a node with %s restores its messages in place and keeps the copies', (fault) => {
     const disk = fillDisk();
+    const { incarnation } = new Star(disk.afterKill()).ann.storage;
     FAULTS[fault]?.(disk);
     const star = new Star(disk);
     star.add(3);
     expect(read(star.ann.node)).toContain('waiting');
     star.run(3);
     expect(read(star.ann.node)).toEqual(TEXTS);
-    expect([star.ann.failures, star.ann.storage.isNewIncarnation]).toEqual([[], false]);
+    expect([star.ann.failures, star.ann.storage.incarnation]).toEqual([[], incarnation]);
     expect(star.ann.damage[0]).toMatch(/segment is damaged at byte/);
     expect(read(new Star(disk.afterPowerLoss()).ann.node)).toEqual(TEXTS);
   });
 
-  test.each([1, 0])('readers get a gap until a peer with the message returns (extensions: %i)', (extensions) => {
+  test.each([true, false])('readers get a gap until a peer with the message returns (extensions: %s)', (extensions) => {
     const star = new Star(flip(fillDisk(), 5, 9), extensions);
     read(star.ann.node);
     star.run(0.2);
@@ -132,7 +133,7 @@ describe('a node with a damaged log', () => {
   });
 
   test('a course node receives no route rumor in place of a damaged message of another origin', () => {
-    const star = new Star(flip(fillDisk(), 3), 0);
+    const star = new Star(flip(fillDisk(), 3), false);
     const joiner = star.add(3, []);
     star.run(20);
     expect(joiner.node.nextId('Bob')).toBe(3);

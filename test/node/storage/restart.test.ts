@@ -204,7 +204,7 @@ test('a node detects a backup that was copied over its data directory, reuses no
   // Peers may still deliver the lost messages "two" and "three".
   expect(third.query((core) => core.rumors.lostOwnIds)).toHaveLength(1);
   await publish(third, 'six');
-  expect(messagesOf(third).at(-1)).toBe('3 Ann 6 six');
+  expect(third.query(({ log }) => entryAt(log, 3))).toMatchObject({ origin: 'Ann', id: 6, text: 'six' });
 });
 
 test('a node detects that its disk was rolled back when a peer has newer messages that the node published', async () => {

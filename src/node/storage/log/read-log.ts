@@ -198,9 +198,10 @@ class LogRecovery {
     if (link?.head === undefined) return undefined;
     const { position, snapshotRecords } = link.head.start;
     const segment = Segment.loadSnapshot(this.disk, link.number, snapshotRecords);
+    if (segment?.salt !== link.head.salt) return undefined;
     const state = new LogState(position);
-    for (let count = 0; count < snapshotRecords && segment?.next(); count++) state.read(segment);
-    return segment && state;
+    for (let count = 0; count < snapshotRecords && segment.next(); count++) state.read(segment);
+    return state;
   }
 
   /** Derives the state at the start of the log from the entries of its oldest segment and from the next snapshot. */

@@ -24,10 +24,11 @@ export function findChain(disk: LogDisk): ChainedSegment[] {
   for (let number = findNewest(disk, numbers); number > 0; ) {
     const segment = Segment.loadHead(disk, number);
     const start = segment.readStart();
-    const head = start === undefined ? readIndexHead(disk, number) : { salt: segment.salt, start, metadata: [] };
+    const head =
+      start?.previous !== number - 1 ? readIndexHead(disk, number) : { salt: segment.salt, start, metadata: [] };
     const older = head === undefined ? (numbers.findLast((each) => each < number) ?? 0) : head.start.previous;
     if (head === undefined && older === 0 && !numbers.includes(number)) break;
-    if (head !== undefined && older !== number - 1) throw wrongOrderError(number);
+    if (head === undefined ? start !== undefined : older !== number - 1) throw wrongOrderError(number);
     chain.push({ number, head, bytes: segment.size, next: chain.at(-1) });
     number = older;
   }

@@ -7,7 +7,7 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { summarize } from '../../../../src/core/rumors/log-entry.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
 import { replayHint, seeds } from '../../../support/seeds.js';
-import { message, openLog, RecordingReader, range, saveEach, storedText, textsOf } from './test-log.js';
+import { message, openLog, type RecordingReader, range, saveEach, storedText, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
 /**

@@ -127,6 +127,7 @@ describe('log segments', () => {
 
   test('opening a log fails if its segment files are out of order', () => {
     const { disk } = segmentedLog({}, 90);
+    disk.indexes.files.clear();
     disk.files.set(segmentName(2), disk.files.get(segmentName(3)) as never);
     expect(captureError(() => openLog(disk))).toMatchObject({
       code: 'DISK_FAILED',
