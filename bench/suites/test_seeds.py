@@ -1,7 +1,8 @@
 import os
 
-import peerster
 import pytest
+
+import peerster
 
 
 def start_counter(app):
