@@ -181,7 +181,7 @@ describe('peerster log', () => {
       expect([status, out]).toEqual([
         0,
         expect.stringMatching(
-          /^The backup is intact: verified checksums for 4 files\..* 1 to 3 .*The log is intact: 3 messages from 1 origin/s,
+          /^Verified the backup's checksums for 4 files\..* 1 to 3 .*The log is intact: 3 messages from 1 origin/s,
         ),
       ]);
       expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
@@ -244,7 +244,7 @@ describe('peerster log', () => {
         expect((await run(...argv)).status).toMatch(/ca\.pem is missing or does not match its checksum/);
       expect(textsIn(data)).toHaveLength(3);
       corruptLog();
-      expect((await run('backup', data, `${backup}-2`)).status).toMatch(/is damaged at byte/);
+      expect((await run('backup', data, `${backup}-2`)).status).toMatch(/is damaged at byte.*no backup was created/);
       expect((await run('restore', `${backup}-2`, data)).status).toMatch(/is not a complete backup/);
     });
   });

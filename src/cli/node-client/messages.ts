@@ -65,10 +65,13 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
   const filter = readFilter(flags);
   await withNodeConnection(flags, async (node) => {
     const all: NodeMessage[] = [];
+    let emptyHint = formatEmptyHint(flags);
     for await (const message of node.messages(filter)) {
       if (flags.json) io.out(formatMessageJson(message));
-      else if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED) io.out(formatMessage(message));
-      else all.push(message);
+      else if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED) {
+        io.out(formatMessage(message));
+        emptyHint = 'no messages remain';
+      } else all.push(message);
     }
     const hasTopics = all.some(({ topic }) => topic !== '');
     const rows = all.map((message) => messageCells(message, filter, hasTopics));
@@ -82,7 +85,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
       ...(hasTopics ? ['TOPIC'] : []),
       'TEXT',
     ];
-    if (!flags.json) await printList(headings, rows, formatEmptyHint(flags), io);
+    if (!flags.json) await printList(headings, rows, emptyHint, io);
   });
 }
 

@@ -152,10 +152,13 @@ function isDamaged(entry: StoredEntry): boolean {
   return entry.kind === 'gap' && entry.gap.reason === 'damaged';
 }
 
+const REPAIR_ADVICE =
+  'a running node restores a message from its peers when it is read, and "peerster log compact --skip-damaged" rewrites the log';
+
 /** Verifies a log and prints a summary. Throws if the log is damaged, or if a data directory may have lost data. */
-async function checkLog(directory: string, { skipDamaged }: DamageFlags, io: Io): Promise<void> {
+async function verifyLog(directory: string, { skipDamaged }: DamageFlags, io: Io, advice: string): Promise<void> {
   if (isBackup(directory))
-    io.out(`The backup is intact: verified checksums for ${formatCount(verifyBackup(directory).length, 'file')}.\n`);
+    io.out(`Verified the backup's checksums for ${formatCount(verifyBackup(directory).length, 'file')}.\n`);
   let [readable, missing] = [0, 0];
   let damage: string | undefined;
   const reader: LogReader = {
@@ -172,9 +175,7 @@ async function checkLog(directory: string, { skipDamaged }: DamageFlags, io: Io)
   if (damage !== undefined) {
     io.err(`${formatNumber(readable)} messages are readable\n`);
     if (skipDamaged) return;
-    throw new Error(
-      `${damage}; a running node restores a message from its peers when it is read, and "peerster log compact --skip-damaged" rewrites the log`,
-    );
+    throw new Error(`${damage}; ${advice}`);
   }
   if (missing > 0) io.err(`the log has placeholders for ${formatCount(missing, 'damaged message')}\n`);
   const { state, trailingBytes: cutBytes, dataLossReason: doubt } = contents;
@@ -186,6 +187,10 @@ async function checkLog(directory: string, { skipDamaged }: DamageFlags, io: Io)
       ? ''
       : `; the last ${formatNumber(cutBytes)} bytes are an incomplete write that was never acknowledged`;
   io.out(`The log is intact: ${messages} from ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
+}
+
+function checkLog(directory: string, flags: DamageFlags, io: Io): Promise<void> {
+  return verifyLog(directory, flags, io, REPAIR_ADVICE);
 }
 
 function formatSegments({ segments, state }: LogContents): string {
@@ -257,7 +262,7 @@ async function backUp(directory: string, flags: DamageFlags, io: Io, backup: str
   if (existsSync(backup)) throw new Error(`${backup} already exists; specify a new directory`);
   writeBackup(directory, backup);
   try {
-    await checkLog(backup, flags, io);
+    await verifyLog(backup, flags, io, 'no backup was created; use --skip-damaged to back up a damaged log');
   } catch (error) {
     rmSync(backup, { recursive: true }); // Do not leave a backup of a damaged log behind.
     throw error;

@@ -298,9 +298,9 @@ export const SETTING_DEFINITIONS = {
     unit: 'messages',
     description:
       'Maximum number of log entries that a node without a data directory retains. ' +
-      'With a data directory, the setting limits only caches and buffers. ' +
       'The oldest entry is evicted first. ' +
-      'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
+      'Lower values save memory, but watchers and peers that fall behind lose messages sooner. ' +
+      'With a data directory, the setting limits only caches and buffers.',
     default: LIMITS.logEntries,
     min: 1,
     max: LIMITS.logEntries,
@@ -309,10 +309,10 @@ export const SETTING_DEFINITIONS = {
     type: 'size',
     description:
       'Maximum total size of the messages that a node without a data directory retains. ' +
-      'With a data directory, the setting limits only caches and buffers. ' +
       'The size of a message is the number of bytes in its payload (as UTF-8 for text), attributes and request ID. ' +
       'The oldest entry is evicted first. ' +
-      'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
+      'Lower values save memory, but watchers and peers that fall behind lose messages sooner. ' +
+      'With a data directory, the setting limits only caches and buffers.',
     default: LIMITS.logBytes,
     min: 1,
     max: LIMITS.logBytes,
