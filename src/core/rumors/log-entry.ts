@@ -93,3 +93,8 @@ export function summarize(entry: DurableEntry<unknown>): EntrySummary {
   const { topic } = content.attributes;
   return { kind, origin, firstId: id, id, topic, size: messageSize(message), publishedAt, requestKey };
 }
+
+/** Returns the `EntrySummary.size` of an entry without creating a summary. */
+export function entrySize(entry: LogEntry): number {
+  return entry.kind === 'gap' ? 0 : messageSize(entry.message);
+}

@@ -15,8 +15,8 @@ import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { RejoinAddress } from '../protocol/member.js';
-import { type IdRange, messageSize } from '../protocol/packet.js';
-import { type DurableEntry, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
+import type { IdRange } from '../protocol/packet.js';
+import { type DurableEntry, entrySize, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
 import type { DurableSegments, IndexedEntry, LogSegments, ReadMode, VolatileSegments } from './log-segments.js';
 import { DeletedKeys, keyOfKind, keyOfNode, keyOfTopic, type LogSelection, Selector } from './log-selection.js';
 
@@ -68,7 +68,8 @@ export class MessageLog {
 
   /** The size of a log without a disk, as a multiple of its limits. A single entry may exceed the limit on bytes. */
   get usage(): number {
-    const count = this.durable === undefined ? this.next - this.oldest : 0;
+    if (this.durable !== undefined) return 0;
+    const count = this.next - this.oldest;
     return Math.max(count / this.capacity, count > 1 ? this.bytes / this.byteCapacity : 0);
   }
 
@@ -126,12 +127,12 @@ export class MessageLog {
   /** Appends an entry and returns its position. */
   append(entry: LogEntry): number {
     const position = this.next;
-    const summary = summarize(entry);
+    const size = entrySize(entry);
     this.persist(entry);
-    this.volatile?.index(summary);
+    this.volatile?.index(summarize(entry));
     this.tail = append(this.tail, entry);
-    this.bytes += summary.size;
-    this.tailBytes += summary.size;
+    this.bytes += size;
+    this.tailBytes += size;
     this.trim();
     return position;
   }
@@ -238,7 +239,7 @@ export class MessageLog {
   private advanceStart(start: number): void {
     const deletedCount = start - this.firstPosition;
     for (let at = this.tailStart - this.firstPosition; at < deletedCount; at++) {
-      this.tailBytes -= summarize(this.tail[at] as LogEntry).size;
+      this.tailBytes -= entrySize(this.tail[at] as LogEntry);
       this.tail[at] = undefined;
     }
     this.oldest = start;
@@ -270,7 +271,7 @@ function selectsAll({ kind, origin, topic }: LogSelection): boolean {
 
 function sizeOf(entries: readonly LogEntry[]): number {
   let sum = 0;
-  for (const entry of entries) if (entry.kind !== 'gap') sum += messageSize(entry.message);
+  for (const entry of entries) sum += entrySize(entry);
   return sum;
 }
 

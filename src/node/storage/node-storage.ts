@@ -12,13 +12,13 @@ import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { DurableLog, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
-import { type DurableEntry, type EntrySummary, summarize } from '../../core/rumors/log-entry.js';
+import { type DurableEntry, type EntrySummary } from '../../core/rumors/log-entry.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
 import type { SyncMode } from '../sync-mode.js';
 import type { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk, LogProgress } from './log/log-disk.js';
 import { hasLimit, type LogStore } from './log/log-store.js';
-import { type MetadataRecord, withAcceptance } from './log/records.js';
+import { type MetadataRecord, summarizeStored, withAcceptance } from './log/records.js';
 import type { PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-host.js';
 
@@ -160,7 +160,9 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   append(entry: DurableEntry): void {
-    const summary = summarize(entry);
+    const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
+    const stored = withAcceptance(entry, receivedFrom, this.options.clock.toWall(entry.at));
+    const summary = summarizeStored(stored);
     const { kind, origin, id } = summary;
     const isOwn = entry.receivedFrom === undefined;
     const metadata = isOwn
@@ -169,8 +171,7 @@ export class NodeStorage implements DurableLog, StorageControl {
         ? undefined
         : this.renewIncarnationFor(origin);
     if (origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
-    const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
-    this.store.append(withAcceptance(entry, receivedFrom, this.options.clock.toWall(entry.at)), metadata);
+    this.store.append(stored, metadata, summary);
   }
 
   whenPersisted(act: () => void): void {

@@ -173,11 +173,15 @@ export class LogStore {
   /**
    * Buffers a message, together with metadata records that are saved atomically with the message.
    *
+   * @param summary The summary of the message, if the caller already has it.
    * @returns The position of the message, or undefined for a route rumor.
    */
-  append(message: StoredEntry, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
+  append(
+    message: StoredEntry,
+    metadata: readonly MetadataRecord[] = NO_METADATA,
+    summary = summarizeStored(message),
+  ): number | undefined {
     const group = this.nextGroup();
-    const summary = summarizeStored(message);
     const body = encodeMessage(message, this.end, metadata);
     const offset = group?.add(RecordKind.message, body) ?? 0;
     const { newest } = this.catalog;
@@ -600,6 +604,8 @@ const MIN_RETAINED_SEGMENTS = 8;
 class SegmentList {
   /** The newest segment that is on disk, and the file offset at which its saved records end. */
   lastSaved: Pick<SegmentInfo, 'number' | 'end'>;
+  /** Total size of all segments except the newest. */
+  finishedBytes: number;
   private readonly segments: SegmentInfo[];
   /**
    * Segment files to delete, oldest first. The order matters because recovery treats a gap between segments as
@@ -626,12 +632,8 @@ class SegmentList {
   ) {
     this.lastSaved = { number: last?.number ?? 0, end: last?.at ?? 0 };
     this.segments = [...segments];
+    this.finishedBytes = segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
     this.updateCompletableBytes();
-  }
-
-  /** Total size of all segments except the newest. */
-  get finishedBytes(): number {
-    return this.segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   get nextNumber(): number {
@@ -641,7 +643,10 @@ class SegmentList {
   /** Registers a new segment, and records `previousBytes` as the final size of the preceding segment. */
   add(segment: Omit<SegmentInfo, 'bytes' | 'end'>, previousBytes: number): void {
     const previous = this.segments.pop();
-    if (previous !== undefined) this.segments.push({ ...previous, bytes: previousBytes, end: previousBytes });
+    if (previous !== undefined) {
+      this.segments.push({ ...previous, bytes: previousBytes, end: previousBytes });
+      this.finishedBytes += previousBytes;
+    }
     this.segments.push({ ...segment, bytes: 0, end: 0 });
   }
 
@@ -677,7 +682,9 @@ class SegmentList {
       isWaiting = next.number > this.lastSaved.number;
       if (isWaiting) break;
       if (store.getFirstKeptPosition() < next.position) break;
-      this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
+      const oldest = this.segments.shift() as SegmentInfo;
+      this.finishedBytes -= oldest.bytes;
+      this.removable.push(segmentName(oldest.number));
       const removed = store.catalog.shift();
       store.indexWriter.remove(removed);
       store.onRemoved(removed);

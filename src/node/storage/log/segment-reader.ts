@@ -1,7 +1,7 @@
 // The reader of a log's segments. It finds entries through the summaries and the indexes, in the same way on a disk and
 // in memory. Subclasses supply the indexes and the pages.
 
-import { type LogEntry, summarize } from '../../../core/rumors/log-entry.js';
+import { entrySize, type LogEntry } from '../../../core/rumors/log-entry.js';
 import { type LogSegments, NOT_LOGGED, type ReadMode } from '../../../core/rumors/log-segments.js';
 import type { Selector } from '../../../core/rumors/log-selection.js';
 import type { Catalog, Extent, SegmentSummary } from './catalog.js';
@@ -28,7 +28,7 @@ export abstract class SegmentReader<Summary extends SegmentSummary> implements L
     const cached = this.decoded[position % DECODED_ENTRIES];
     if (cached?.position === position) return cached.entry;
     const entry = this.decode(position, mode);
-    if (entry !== undefined && entry.kind !== 'gap' && summarize(entry).size <= MAX_DECODED_BYTES)
+    if (entry !== undefined && entry.kind !== 'gap' && entrySize(entry) <= MAX_DECODED_BYTES)
       this.decoded[position % DECODED_ENTRIES] = { position, entry };
     return entry;
   }
