@@ -85,18 +85,19 @@ abstract class MeteredCall extends CallAccount {
         if (!this.isOpen && method.responseStream) return;
         if (this.isOpen) this.onQueued(response.length + PREFIX_BYTES);
         yield response;
-        if (method.responseStream) await this.flush();
+        const flushed = method.responseStream ? this.flush() : undefined;
+        if (flushed !== undefined) await flushed;
       }
     } catch (error) {
       if (error instanceof PeersterError && error.code === 'DISK_FULL') this.closeConnection();
       throw error;
     } finally {
-      this.waitingSince = Math.min(this.waitingSince, performance.now());
+      if (!Number.isFinite(this.waitingSince)) this.waitingSince = performance.now();
     }
   }
 
-  /** Waits until the handler of a stream may produce its next response. */
-  protected abstract flush(): Promise<void> | void;
+  /** Waits until the handler of a stream may produce its next response. Returns undefined if it may do so now. */
+  protected abstract flush(): Promise<void> | undefined;
 
   /** Closes the connection once its calls have ended. A load balancer moves a client only on a new connection. */
   protected abstract closeConnection(): void;
@@ -177,8 +178,9 @@ class GrpcCall extends MeteredCall {
     this.waiter.wake();
   }
 
-  protected async flush(): Promise<void> {
-    while (this.isOpen && this.unsentBytes >= MAX_UNSENT_BYTES) await this.waiter.wait();
+  protected flush(): Promise<void> | undefined {
+    if (!this.isOpen || this.unsentBytes < MAX_UNSENT_BYTES) return undefined;
+    return this.waiter.wait().then(() => this.flush());
   }
 
   protected abort(error: PeersterError): void {
@@ -233,7 +235,7 @@ class HttpCall extends MeteredCall {
   }
 
   /** The gateway asks for the next response only after the socket has taken the previous response. */
-  protected flush(): void {
+  protected flush(): undefined {
     this.onSent(this.unsentBytes);
   }
 
