@@ -304,12 +304,13 @@ export async function loadEntry(
   const { log } = source;
   const reader = new LogReader(source, position, signal);
   try {
-    for (; ; await reader.unblock()) {
+    for (;;) {
       const { entry, isBlocked } = await reader.read(() => {
         const entry = position < log.oldest ? undefined : log.read(position);
         return { entry, position, bytes: 0, isBlocked: entry === undefined && position >= log.oldest };
       });
       if (!isBlocked) return entry;
+      await reader.unblock();
     }
   } finally {
     reader.close();

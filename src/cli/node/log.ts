@@ -17,7 +17,7 @@ import type { LogDisk } from '../../node/storage/log/log-disk.js';
 import {
   type DamagedRange,
   type LogContents,
-  type LogReader,
+  type LogVisitor,
   readLog,
   runSteps,
 } from '../../node/storage/log/read-log.js';
@@ -141,7 +141,7 @@ function describeDamage({ number, from, to, rows }: DamagedRange, isRepaired: bo
 }
 
 /** Returns a callback that prints damage. Without `--skip-damaged`, it throws unless the damage has been repaired. */
-function reportDamage(io: Io, skipDamaged = false): NonNullable<LogReader['onDamage']> {
+function reportDamage(io: Io, skipDamaged = false): NonNullable<LogVisitor['onDamage']> {
   return (range, isRepaired) => {
     if (!isRepaired && !skipDamaged) throw new Error(`${describeDamage(range, false)}; use --skip-damaged to continue`);
     io.err(`peerster log: ${describeDamage(range, isRepaired)}\n`);
@@ -161,7 +161,7 @@ async function verifyLog(directory: string, { skipDamaged }: DamageFlags, io: Io
     io.out(`Verified the backup's checksums for ${formatCount(verifyBackup(directory).length, 'file')}.\n`);
   let [readable, missing] = [0, 0];
   let damage: string | undefined;
-  const reader: LogReader = {
+  const reader: LogVisitor = {
     onStart() {},
     onMessage: (record, position) =>
       void (position !== undefined && (isDamaged(record.read()) ? missing++ : readable++)),
@@ -304,7 +304,7 @@ async function exportLog(
   io: Io,
 ): Promise<void> {
   const lines: string[] = [];
-  const reader: LogReader = {
+  const reader: LogVisitor = {
     onStart() {},
     onMessage(record, position) {
       if (metadata || position === undefined) return;

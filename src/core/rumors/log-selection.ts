@@ -38,18 +38,20 @@ export function keyOfKind(kind: LogEntryKind): number {
 /** A `LogSelection` in terms of keys. */
 export class Selector {
   private readonly kind: LogEntryKind | undefined;
+  private readonly selectsGaps: boolean;
   private readonly nodeKey: number | undefined;
   private readonly topicKey: number | undefined;
 
   constructor({ kind, origin, topic }: LogSelection) {
     this.kind = kind;
+    this.selectsGaps = kind !== 'private' && kind !== 'simple';
     this.nodeKey = origin === undefined ? undefined : keyOfNode(origin);
     this.topicKey = topic === undefined ? undefined : keyOfTopic(topic);
   }
 
   matches(kind: LogEntryKind, nodeKey: number, topicKey: number): boolean {
     if (nodeKey !== (this.nodeKey ?? nodeKey)) return false;
-    if (kind === 'gap') return this.kind !== 'private' && this.kind !== 'simple';
+    if (kind === 'gap') return this.selectsGaps;
     return kind === (this.kind ?? kind) && (topicKey === (this.topicKey ?? topicKey) || topicKey === ANY_TOPIC_KEY);
   }
 
@@ -60,7 +62,7 @@ export class Selector {
       bound(this.kind && keyOfKind(this.kind)),
       Math.max(bound(this.topicKey), endOf(ANY_TOPIC_KEY)),
     );
-    const gaps = this.kind === 'private' || this.kind === 'simple' ? 0 : endOf(GAP_KEY);
+    const gaps = this.selectsGaps ? endOf(GAP_KEY) : 0;
     return Math.min(bound(this.nodeKey), Math.max(messages, gaps));
   }
 }

@@ -74,7 +74,8 @@ export class SegmentSummary {
         lastSender: sender,
         publishedAt,
       };
-      this.extents.push((this.extentsBySlot[slot] = extent));
+      this.extentsBySlot[slot] = extent;
+      this.extents.push(extent);
     }
     extent.count++;
     extent.firstId = Math.min(extent.firstId, id);

@@ -8,13 +8,13 @@ import { syncDirectory } from '../blobs/open-file.js';
 import { logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
 import { LogStore, type Retention } from './log-store.js';
-import { type DamagedRange, type LogReader, LogState, readLog, SHUTDOWN_STATE_KEY } from './read-log.js';
+import { type DamagedRange, LogState, type LogVisitor, readLog, SHUTDOWN_STATE_KEY } from './read-log.js';
 import { type StoredEntry, summarizeStored } from './records.js';
 
 interface CompactionOptions {
   readonly retention: Retention;
   /** Called for each damaged range. If it throws, the log stays unchanged. */
-  readonly onDamage?: LogReader['onDamage'];
+  readonly onDamage?: LogVisitor['onDamage'];
   now(): number;
   random(): number;
 }
@@ -55,8 +55,8 @@ async function keepFiles(dataDirectory: string, names: readonly string[]): Promi
   return directory;
 }
 
-/** A log reader that copies messages to a new log, starting with the first message that has not expired. */
-class LogCopy implements LogReader {
+/** Copies messages to a new log, starting with the first message that has not expired. */
+class LogCopy implements LogVisitor {
   /** The numbers of the damaged segments. */
   readonly damaged = new Set<number>();
   private store: LogStore | undefined;

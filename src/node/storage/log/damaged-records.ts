@@ -12,7 +12,8 @@ import { formatCount } from '../../../text/format.js';
 import type { NodeStorageOptions, StorageHost } from '../storage-host.js';
 import type { StoredSegment } from './index-file.js';
 import type { LogDisk } from './log-disk.js';
-import { type StoredEntry } from './records.js';
+import { wakeAll } from './read-cache.js';
+import type { StoredEntry } from './records.js';
 import { RepairFile } from './repair-file.js';
 import { repairName, segmentName } from './segment.js';
 import type { IndexRow } from './segment-index.js';
@@ -99,6 +100,7 @@ export class DamagedRecords implements RepairableRecords {
     const record = this.rumors.get(message.origin)?.get(message.id);
     if (record === undefined || this.unsavedBytes > MAX_UNSAVED_BYTES) return false;
     const { segment, position, row } = record;
+    // A retry is indexed without its request key. A row that was reconstructed has neither that key nor a topic.
     const isRetry = Boolean(message.cluster?.requestId) && row.detail === 0 && row.topicKey !== ANY_TOPIC_KEY;
     const at = Math.max(segment.start.at, Math.min(segment.lastAt, message.cluster?.publishedAt ?? segment.lastAt));
     const file = this.files.get(segment) ?? new RepairFile(this.disk, segment);
@@ -156,18 +158,20 @@ export class DamagedRecords implements RepairableRecords {
     if (this.host === undefined) return;
     this.cancelUpdate ??= this.options.clock.after(0, () => {
       this.cancelUpdate = undefined;
-      if (this.changed.length > 0)
-        this.host?.step(({ rumors }) => {
-          for (const record of this.changed.splice(0))
-            record.isAbandoned = !rumors.setDamaged(
-              record.row.origin,
-              record.row.id,
-              this.missing.has(record.position),
-            );
-          this.scheduleUpdate();
-        });
+      if (this.changed.length > 0) this.reportChanges();
       this.save();
-      for (const waiter of [...this.waiters]) if (this.waiters.delete(waiter)) waiter();
+      wakeAll(this.waiters);
+    });
+  }
+
+  private reportChanges(): void {
+    this.host?.step(({ rumors }) => {
+      for (const record of this.changed.splice(0)) {
+        const { row, position } = record;
+        const isBeingRepaired = rumors.setDamaged(row.origin, row.id, this.missing.has(position));
+        record.isAbandoned = !isBeingRepaired;
+      }
+      this.scheduleUpdate();
     });
   }
 

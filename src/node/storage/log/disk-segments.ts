@@ -20,6 +20,7 @@ import {
   MessageRecord,
   RECORD_FRAME_BYTES,
   RecordKind,
+  recordKindAt,
   type StoredEntry,
   withAcceptance,
 } from './records.js';
@@ -34,6 +35,8 @@ const CACHE_BYTES = { min: 65_536, max: 33_554_432 };
 const CACHE_BYTES_PER_ENTRY = 256;
 /** A page has a sixteenth of the cache, up to this size. */
 const MAX_PAGE_BYTES = 131_072;
+/** Approximate memory use of the objects that describe a page, in bytes. */
+const PAGE_OVERHEAD_BYTES = 1_024;
 const READ_AHEAD_PAGES = 3;
 /** Time after which a page with a read error is read again. */
 const REREAD_DELAY_MS = 5_000;
@@ -46,8 +49,8 @@ interface Page {
   readonly offsets: Uint32Array;
   readonly item: CacheItem<Uint8Array>;
   hasBeenRead: boolean;
-  /** Set if a part of the page could not be read. */
-  expiresAt?: number;
+  /** Time from which a client loads the page again. Set if a part of the page could not be read. */
+  rereadAt?: number;
 }
 
 export class DiskSegments extends SegmentReader<StoredSegment> implements DurableSegments {
@@ -141,7 +144,7 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   private recordAt(page: Page, bytes: Uint8Array, position: number): MessageRecord | undefined {
     const offset = page.offsets[position - page.position] as number;
     const at = offset - (page.offsets[0] as number);
-    if (findRecordEnd(bytes, at, page.segment.salt + offset) < 0 || bytes[at + 7] !== RecordKind.message)
+    if (findRecordEnd(bytes, at, page.segment.salt + offset) < 0 || recordKindAt(bytes, at) !== RecordKind.message)
       return undefined;
     const record = this.record.seek(bytes, at + RECORD_FRAME_BYTES);
     return record.position === position && !record.isPlaceholder ? record : undefined;
@@ -242,8 +245,9 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   /** The last attempt gives up only the unreadable blocks, whose records then fail their checksums. */
   private *loadPage(page: Page, end: number): Reading<Uint8Array> {
     const { segment, offsets, item } = page;
-    const isLastAttempt = this.isBlocking('inspection') || item.failures + 1 >= MAX_ATTEMPTS;
-    const onError = (): void => void (page.expiresAt = this.options.clock.now() + REREAD_DELAY_MS);
+    // A blocking load is not retried, and any load from an emulated disk may be blocking.
+    const isLastAttempt = this.isStarting || this.disk.emulatedReads !== undefined || item.failures + 1 >= MAX_ATTEMPTS;
+    const onError = (): void => void (page.rereadAt = this.options.clock.now() + REREAD_DELAY_MS);
     const file = openIfPresent(this.disk, segmentName(segment.number));
     if (file === undefined) onError();
     return yield* readAndClose(file, offsets[0] as number, end, isLastAttempt ? onError : undefined);
@@ -280,17 +284,15 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   /** Returns the page of a position, which may not be loaded yet. Returns undefined if the index is needed first. */
   private pageAt(position: number, mode: ReadMode): Page | undefined {
     const known = this.findPage(position);
-    if (
-      known?.expiresAt !== undefined &&
-      known.item.value &&
-      known.expiresAt <= this.options.clock.now() &&
-      mode === 'client'
-    )
-      this.cache.drop(known.item);
+    if (known !== undefined && mode === 'client' && this.isRereadDue(known)) this.cache.drop(known.item);
     else if (known !== undefined || !(startsLoads(mode) || this.isBlocking(mode))) return known;
     const segment = this.catalog.segmentAt(position);
     const index = this.indexOf(segment, mode);
     return index && (this.findPage(position) ?? this.addPage(segment, index, position));
+  }
+
+  private isRereadDue({ item, rereadAt }: Page): boolean {
+    return rereadAt !== undefined && item.value !== undefined && rereadAt <= this.options.clock.now();
   }
 
   private findPage(position: number): Page | undefined {
@@ -333,9 +335,6 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     this.pages.delete(segment);
   }
 }
-
-/** Approximate memory use of the objects that describe a page, in bytes. */
-const PAGE_OVERHEAD_BYTES = 1_024;
 
 /** Returns the first row, the record offsets and the end offset of the page that contains `row`. */
 function layOutPage(

@@ -19,8 +19,8 @@ const CHUNK_HEADER_BYTES = 8;
 const TRAILER_BYTES = 4;
 /** Upper bound on the size of a row without the characters of its origin. */
 const MAX_ROW_BYTES = 32;
-/** The summary's checksum does not depend on the salt, so it can be verified if the segment's header is damaged. */
-const SUMMARY_SEED = 0x7375_6d6d;
+/** Checksum seed of the head and the summary, which must be verifiable even if the segment's salt is damaged. */
+const UNSALTED_SEED = 0x7375_6d6d;
 
 /** The summary of a segment on a disk. */
 export class StoredSegment extends SegmentSummary {
@@ -53,7 +53,7 @@ export function pickIdentity(metadata: ReadonlyMap<string, string>): SegmentHead
 
 function encodeHead({ salt, start, metadata }: SegmentHead): Uint8Array {
   const chunk = new TextEncoder().encode(' '.repeat(CHUNK_HEADER_BYTES) + JSON.stringify({ salt, start, metadata }));
-  frameChunk(chunk, SUMMARY_SEED);
+  frameChunk(chunk, UNSALTED_SEED);
   return chunk;
 }
 
@@ -84,14 +84,18 @@ export function encodeIndex(
   let [end, origins, recordEnd] = [head.length + CHUNK_HEADER_BYTES, from.origins, 0];
   for (let row = from.rows; row < endRow; row++) {
     const { kind, topicKey, slot, id, offset, size, detail } = index.at(row);
-    end = writeVarint(bytes, writeVarint(bytes, end, ENTRY_KINDS.indexOf(kind) | (topicKey << 2)), slot);
+    end = writeVarint(bytes, end, ENTRY_KINDS.indexOf(kind) | (topicKey << 2));
+    end = writeVarint(bytes, end, slot);
+    // The first row of each origin includes the origin's name.
     if (slot === origins) {
       const name = names[origins++ - from.origins] as Uint8Array;
       end = writeVarint(bytes, end, name.length) + name.length;
       bytes.set(name, end - name.length);
     }
-    end = writeVarint(bytes, writeVarint(bytes, end, id), offset - recordEnd);
-    end = writeVarint(bytes, writeVarint(bytes, end, size), detail);
+    end = writeVarint(bytes, end, id);
+    end = writeVarint(bytes, end, offset - recordEnd);
+    end = writeVarint(bytes, end, size);
+    end = writeVarint(bytes, end, detail);
     recordEnd = offset + size;
   }
   frameChunk(bytes.subarray(head.length, end), segment.salt + from.bytes + head.length);
@@ -101,25 +105,32 @@ export function encodeIndex(
 
 /** Decodes the rows of an index file, up to the first chunk that is not valid. */
 export function decodeIndex(bytes: Uint8Array, salt: number): SegmentIndex {
-  const [index, reader] = [new SegmentIndex(), new ProtobufReader()];
-  for (
-    let at = CHUNK_HEADER_BYTES + readUint32(bytes, 4), end: number;
-    (end = findChunkEnd(bytes, at, salt + at)) >= 0;
-    at = end
-  ) {
+  const index = new SegmentIndex();
+  const reader = new ProtobufReader();
+  // Skip the chunk with the head.
+  let at = CHUNK_HEADER_BYTES + readUint32(bytes, 4);
+  for (;;) {
+    const end = findChunkEnd(bytes, at, salt + at);
+    if (end < 0) return index;
     reader.open(bytes, at + CHUNK_HEADER_BYTES, end);
-    for (let recordEnd = 0; reader.offset < end; ) {
-      const label = reader.uint32();
-      const kind = ENTRY_KINDS[label & 3] as LogEntryKind;
-      const origin = index.origins[reader.uint32()] ?? reader.name();
-      const id = reader.uint32();
-      const offset = recordEnd + reader.uint32();
-      const size = reader.uint32();
-      index.add({ kind, origin, id, topicKey: label >>> 2, offset, size, detail: reader.uint53() });
-      recordEnd = offset + size;
-    }
+    decodeRows(reader, end, index);
+    at = end;
   }
-  return index;
+}
+
+/** Adds the rows of one chunk to an index. Each offset is stored relative to the end of the previous row's record. */
+function decodeRows(reader: ProtobufReader, end: number, index: SegmentIndex): void {
+  let recordEnd = 0;
+  while (reader.offset < end) {
+    const label = reader.uint32();
+    const kind = ENTRY_KINDS[label & 3] as LogEntryKind;
+    const origin = index.origins[reader.uint32()] ?? reader.name();
+    const id = reader.uint32();
+    const offset = recordEnd + reader.uint32();
+    const size = reader.uint32();
+    index.add({ kind, origin, id, topicKey: label >>> 2, offset, size, detail: reader.uint53() });
+    recordEnd = offset + size;
+  }
 }
 
 /** Synchronously reads the start of an index file. Returns undefined if it is missing or damaged. */
@@ -127,7 +138,7 @@ export function readIndexHead(disk: LogDisk, number: number): SegmentHead | unde
   return withIndexFile(disk, number, (file) => {
     const bytes = new Uint8Array(Math.min(file.size, MAX_HEAD_BYTES));
     file.read(0, bytes);
-    const end = findChunkEnd(bytes, 0, SUMMARY_SEED);
+    const end = findChunkEnd(bytes, 0, UNSALTED_SEED);
     return end < 0
       ? undefined
       : (JSON.parse(new TextDecoder().decode(bytes.subarray(CHUNK_HEADER_BYTES, end))) as SegmentHead);
@@ -147,7 +158,7 @@ export function readSummary(
   return withIndexFile(disk, number, (file) => {
     const length = readUint32(readLast(file, TRAILER_BYTES), 0);
     const chunk = readLast(file, length + TRAILER_BYTES);
-    if (findChunkEnd(chunk, 0, SUMMARY_SEED) !== length) return undefined;
+    if (findChunkEnd(chunk, 0, UNSALTED_SEED) !== length) return undefined;
     const json = JSON.parse(new TextDecoder().decode(chunk.subarray(CHUNK_HEADER_BYTES, length))) as SummaryJson;
     return fromJson(number, json, strings);
   });
@@ -173,7 +184,7 @@ function readLast(file: ReadableFile, length: number): Uint8Array {
 function writeSummary(target: Uint8Array, summary: Uint8Array): number {
   const length = CHUNK_HEADER_BYTES + summary.length;
   target.set(summary, CHUNK_HEADER_BYTES);
-  frameChunk(target.subarray(0, length), SUMMARY_SEED);
+  frameChunk(target.subarray(0, length), UNSALTED_SEED);
   writeUint32(target, length, length);
   return length + TRAILER_BYTES;
 }
@@ -213,7 +224,10 @@ function toJson({ salt, start, end, size, lastAt, gaps, keys, extents }: StoredS
 }
 
 function fromJson(number: number, json: SummaryJson, strings: Map<string, string>): StoredSegment {
-  const share = (text: string): string => strings.get(text) ?? (strings.set(text, text), text);
+  const share = (text: string): string => {
+    if (!strings.has(text)) strings.set(text, text);
+    return strings.get(text) as string;
+  };
   const segment = new StoredSegment(number, json.salt, json.start);
   segment.index = undefined;
   segment.end = json.end;

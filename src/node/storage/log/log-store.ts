@@ -358,6 +358,7 @@ export class LogStore {
     this.checkPresent();
     if (this.failure !== undefined) return;
     const last = this.groups.at(-1);
+    const previousEnd = last?.end ?? this.segments.lastSaved.end;
     const [number, at, salt] = [this.segments.nextNumber, this.options.now(), this.options.random()];
     const header = new Uint8Array(FILE_HEADER_BYTES);
     writeFileHeader(header, salt);
@@ -367,12 +368,12 @@ export class LogStore {
       const { identity } = file;
       const start = writeSnapshot(group, this.state, {
         previous: number - 1,
-        previousEnd: last?.end ?? this.segments.lastSaved.end,
+        previousEnd,
         at,
         identity,
       });
       group.waiters.push(...this.earlyWaiters.splice(0));
-      this.segments.add({ number, position: this.state.position, at }, last?.end ?? this.segments.lastSaved.end);
+      this.segments.add({ number, position: this.state.position, at }, previousEnd);
       const summary = new StoredSegment(number, salt, start);
       summary.metadata = pickIdentity(this.metadata);
       this.catalog.push(summary);

@@ -110,7 +110,8 @@ export class ReadCache {
   put<T>(item: CacheItem<T>, value: T): void {
     this.dequeue(item, 'settled');
     item.value = value;
-    this.bytes += item.bytes = item.source.sizeOf(value);
+    item.bytes = item.source.sizeOf(value);
+    this.bytes += item.bytes;
     this.items.add(item);
     this.recent = [];
     if (item.isAwaited) this.reserved.set(item, this.clock.now() + RESERVATION_MS);
@@ -119,7 +120,7 @@ export class ReadCache {
       if (this.bytes <= this.capacity || candidates-- <= 0) break;
       if (!this.reserved.has(oldest)) this.drop(oldest);
     }
-    wake(item);
+    wakeAll(item.waiters);
   }
 
   /** Removes an item, abandons its load and wakes its readers. */
@@ -129,7 +130,7 @@ export class ReadCache {
     this.reserved.delete(item);
     item.value = undefined;
     item.source.onDropped();
-    wake(item);
+    wakeAll(item.waiters);
   }
 
   close(): void {
@@ -176,7 +177,8 @@ export class ReadCache {
     const isWanted = item.state === 'loading' && !this.isClosed;
     let step: ReturnType<typeof reading.next>;
     try {
-      step = !isWanted ? reading.return(undefined) : error === null ? reading.next() : reading.throw(error);
+      if (isWanted) step = error === null ? reading.next() : reading.throw(error);
+      else step = reading.return(undefined);
     } catch (failure) {
       // The load keeps its slot during the pause, which slows down the other loads too.
       return void this.clock.after(RETRY_DELAY_MS, () => this.retry(item, failure as Error));
@@ -202,6 +204,7 @@ export class ReadCache {
   }
 }
 
-function wake({ waiters }: CacheItem): void {
+/** Calls and removes each waiter. A waiter that registers again waits for the next call. */
+export function wakeAll(waiters: Set<() => void>): void {
   for (const waiter of [...waiters]) if (waiters.delete(waiter)) waiter();
 }

@@ -30,7 +30,7 @@ import { type ChainedSegment, findChain, wrongOrderError } from './segment-chain
 import { type IndexRow, SegmentIndex } from './segment-index.js';
 
 /** Receives the contents of a log while the log is being read. */
-export interface LogReader {
+export interface LogVisitor {
   /**
    * Called once, before the first message.
    *
@@ -102,14 +102,16 @@ export const DATA_LOSS_STATE_PREFIX = 'doubt ';
 
 /** Number of bytes of a segment after which `readLog` yields. */
 const STEP_BYTES = 1_048_576;
+/** Number of entries of a damaged range after which `readLog` yields. */
+const STEP_DAMAGED_ENTRIES = 64;
 
 /**
  * Reads all records of a log without modifying it. Yields regularly, so that the caller can flush its output.
  *
  * @throws DISK_FAILED if the segments belong to different logs.
  */
-export function readLog(disk: LogDisk, reader: LogReader): Generator<void, LogContents> {
-  return new LogRecovery(disk, reader).read();
+export function readLog(disk: LogDisk, visitor: LogVisitor): Generator<void, LogContents> {
+  return new LogRecovery(disk, visitor).read();
 }
 
 /**
@@ -121,6 +123,7 @@ export function recoverLog(disk: LogDisk): LogContents {
   return runSteps(new LogRecovery(disk, undefined).read());
 }
 
+/** Runs the steps of `readLog` without pausing. */
 export function runSteps(steps: Generator<void, LogContents>): LogContents {
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
@@ -153,15 +156,15 @@ class LogRecovery {
   constructor(
     private readonly disk: LogDisk,
     /** Receives all messages. If undefined, the segments are summarized instead. */
-    private readonly reader: LogReader | undefined,
+    private readonly visitor: LogVisitor | undefined,
   ) {}
 
   *read(): Generator<void, LogContents> {
     const chain = findChain(this.disk);
     if (chain[0] !== undefined) this.state = this.readSnapshot(chain[0]) ?? this.inferFirstState(chain[0]);
     const firstIds = this.state.nextIds;
-    this.reader?.onStart(this.state.position, firstIds);
-    const stored = chain.map((link) => (this.reader === undefined ? this.findSummary(link) : undefined));
+    this.visitor?.onStart(this.state.position, firstIds);
+    const stored = chain.map((link) => (this.visitor === undefined ? this.findSummary(link) : undefined));
     for (const [at, link] of chain.entries()) {
       const { number, head, bytes, next } = link;
       if (head !== undefined && head.start.position !== this.state.position) throw wrongOrderError(number);
@@ -176,7 +179,7 @@ class LogRecovery {
       )
         this.state = new LogState(summary.end);
       else summary = yield* this.readSegment(link, end, summary);
-      if (this.reader === undefined) this.summaries.push(summary);
+      if (this.visitor === undefined) this.summaries.push(summary);
       this.segments.push({ number, position: summary.position, at: summary.start.at, bytes, end });
     }
     if (this.last !== undefined) this.checkRun(this.last, chain.at(-1) as ChainedSegment);
@@ -208,7 +211,9 @@ class LogRecovery {
   private inferFirstState({ number, head, next }: ChainedSegment): LogState {
     if ((head?.start.position ?? number - 1) === 0) return new LogState();
     const nextIds = new Map<string, number>();
-    const add = (origin: string, id: number): void => void (id > 0 && !nextIds.has(origin) && nextIds.set(origin, id));
+    const add = (origin: string, id: number): void => {
+      if (id > 0 && !nextIds.has(origin)) nextIds.set(origin, id);
+    };
     const salt = head?.salt ?? Segment.load(this.disk, number).salt;
     const index = head === undefined ? new SegmentIndex() : readNow(loadStoredRows(this.disk, { number, salt }));
     for (let row = 0; row < index.count; row++) add(index.at(row).origin, summarizeRow(index.at(row)).firstId);
@@ -244,8 +249,11 @@ class LogRecovery {
       yield;
     }
     summary.metadata = pickIdentity(this.state.metadata);
-    if (isLast) this.checkTail((this.last = segment));
-    if (isLast || stored !== undefined || this.reader !== undefined) return stored ?? summary;
+    if (isLast) {
+      this.last = segment;
+      this.checkTail(segment);
+    }
+    if (isLast || stored !== undefined || this.visitor !== undefined) return stored ?? summary;
     summary.seal();
     this.disk.indexes.writeNow(link.number, encodeIndex(summary, summary.index as SegmentIndex).bytes);
     summary.index = undefined;
@@ -287,11 +295,11 @@ class LogRecovery {
     if (segment.kind === RecordKind.groupAfterSync) this.syncedPosition = position;
     if (record !== undefined || segment.kind === RecordKind.groupAfterSync) scan.isInSnapshot = false;
     if (record === undefined) return;
-    if (record.kind === 'route') return this.reader?.onMessage(record, undefined);
+    if (record.kind === 'route') return this.visitor?.onMessage(record, undefined);
     summary.lastAt = Math.max(summary.lastAt, record.time);
-    const copy = this.reader !== undefined && record.isPlaceholder ? this.readCopy(scan, position) : undefined;
-    if (this.reader !== undefined)
-      return this.reader.onMessage(copy === undefined ? record : { read: () => copy }, position);
+    const copy = this.visitor !== undefined && record.isPlaceholder ? this.readCopy(scan, position) : undefined;
+    if (this.visitor !== undefined)
+      return this.visitor.onMessage(copy === undefined ? record : { read: () => copy }, position);
     const { number, recordAt: from, at: to } = segment;
     const row = toIndexRow(record, from, to - from);
     summary.add(record, row, record.receivedFrom);
@@ -337,20 +345,20 @@ class LogRecovery {
     if (link.next === undefined && !this.isAccountedFor(scan, rows, to))
       this.dataLossReason ??= 'the end of the log is damaged, and its index does not list the affected messages';
     const range = { number: link.number, from: segment.at, to, rows };
-    if (this.reader === undefined) this.damage.push(range);
-    this.reader?.onDamage?.(
+    if (this.visitor === undefined) this.damage.push(range);
+    this.visitor?.onDamage?.(
       range,
       rows.size > 0 && [...rows.keys()].every((position) => this.repairsOf(scan).saved.has(position)),
     );
     summary.lastAt = Math.max(summary.lastAt, summary.start.at);
     for (const [position, row] of rows) {
       this.state.add(summarizeRow(row));
-      if (this.reader === undefined) summary.add(summarizeRow(row), row, undefined);
-      this.reader?.onMessage(
+      if (this.visitor === undefined) summary.add(summarizeRow(row), row, undefined);
+      this.visitor?.onMessage(
         { read: () => this.readCopy(scan, position) ?? gapInPlaceOf(row, summary.lastAt) },
         position,
       );
-      if (position % 64 === 0) yield;
+      if (position % STEP_DAMAGED_ENTRIES === 0) yield;
     }
     // The writer rewrites the bytes after `syncedEnd`, which must not include unreadable ones.
     segment.at = segment.syncedEnd = to;
@@ -397,8 +405,8 @@ class LogRecovery {
     if (this.trailingBytes === 0 || segment.isTruncated) return;
     if (segment.mayHideMessage(size) || findIntact(segment) !== undefined)
       this.dataLossReason = `the end of the log was damaged and ${this.trailingBytes} bytes were lost`;
-    else if (this.reader === undefined) this.damage.push({ number, from: at, to: size, rows: new Map() });
-    else this.reader.onDamage?.({ number, from: at, to: size, rows: new Map() }, false);
+    else if (this.visitor === undefined) this.damage.push({ number, from: at, to: size, rows: new Map() });
+    else this.visitor.onDamage?.({ number, from: at, to: size, rows: new Map() }, false);
   }
 
   private checkRun(last: Segment, { head }: ChainedSegment): void {

@@ -373,7 +373,7 @@ export function writeFrame(bytes: Uint8Array, at: number, end: number, kind: num
 /** Returns the end offset of the record at `at`, or -1 if no valid record starts there. */
 export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): number {
   if (at + RECORD_FRAME_BYTES > bytes.length) return -1;
-  const kind = bytes[at + 7] as number;
+  const kind = recordKindAt(bytes, at);
   const length = bodyBytes(bytes, at);
   const end = at + RECORD_FRAME_BYTES + length;
   if (kind === 0 || kind > LAST_KIND || length > MAX_BODY_BYTES || end > bytes.length) return -1;
@@ -381,6 +381,11 @@ export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): numb
   // headers could slow down recovery.
   if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_HEADER_BYTES) return -1;
   return readUint32(bytes, at) === computeChecksum(bytes, at, end, seed) ? end : -1;
+}
+
+/** Returns the `RecordKind` in the frame that starts at `at`, without validating the record. */
+export function recordKindAt(bytes: Uint8Array, at: number): number {
+  return bytes[at + 7] as number;
 }
 
 /** Returns the end offset of the record body that starts at `at`. */

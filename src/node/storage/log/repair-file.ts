@@ -3,7 +3,7 @@
 // The file is a sequence of message records, each of which states its position. The last record of a position applies.
 
 import type { StoredSegment } from './index-file.js';
-import type { DiskCallback, LogDisk } from './log-disk.js';
+import type { DiskCallback, LogDisk, LogFile } from './log-disk.js';
 import { type Reading, readNow } from './read-cache.js';
 import {
   encodeMessage,
@@ -35,7 +35,7 @@ export class RepairFile {
   private readonly salt: number;
   private lastBlock: RepairBlock | undefined;
   /** Open from the start of a save until it has succeeded, because an uncommitted file cannot be opened again. */
-  private file: ReturnType<LogDisk['open']> | undefined;
+  private file: LogFile | undefined;
   private end = 0;
 
   constructor(
@@ -53,7 +53,7 @@ export class RepairFile {
       scanRecords(
         disk,
         { name, salt, from: 0 },
-        (offset, size, message) => message && this.locate(message.position, offset, size),
+        (offset, size, message) => message && this.markSaved(message.position, offset, size),
       ),
     );
     return this;
@@ -76,7 +76,10 @@ export class RepairFile {
   save(onDone: DiskCallback): void {
     const { disk, name } = this;
     try {
-      if (this.file === undefined) this.end = (this.file = openIfPresent(disk, name) ?? disk.create(name)).size;
+      if (this.file === undefined) {
+        this.file = openIfPresent(disk, name) ?? disk.create(name);
+        this.end = this.file.size;
+      }
     } catch (error) {
       return onDone(error as Error);
     }
@@ -90,7 +93,7 @@ export class RepairFile {
       this.close();
       // The previous block may be cached, so it must not grow.
       this.lastBlock = undefined;
-      for (const record of records) this.locate(...record);
+      for (const record of records) this.markSaved(...record);
       onDone(null);
     });
     const commit = andThen(() => disk.commit(name, finish));
@@ -126,7 +129,7 @@ export class RepairFile {
     return { bytes, records };
   }
 
-  private locate(position: number, offset: number, size: number): void {
+  private markSaved(position: number, offset: number, size: number): void {
     if (this.lastBlock === undefined || offset - this.lastBlock.from >= BLOCK_BYTES)
       this.lastBlock = { from: offset, to: offset };
     this.lastBlock.to = offset + size;

@@ -3,7 +3,14 @@
 import { isTemporaryError } from '../disk-full.js';
 import type { LogDisk, LogFile, ReadableFile } from './log-disk.js';
 import type { Reading } from './read-cache.js';
-import { findRecordEnd, MAX_BODY_BYTES, MessageRecord, RECORD_FRAME_BYTES, RecordKind } from './records.js';
+import {
+  findRecordEnd,
+  MAX_BODY_BYTES,
+  MessageRecord,
+  RECORD_FRAME_BYTES,
+  RecordKind,
+  recordKindAt,
+} from './records.js';
 
 /** Number of bytes in which one step of a scan looks for the starts of records. */
 const SCAN_BYTES = 2 * MAX_BODY_BYTES;
@@ -71,7 +78,7 @@ export function* scanRecords(
       const end = findRecordEnd(bytes, at, salt + offset + at);
       const isEntry =
         end >= 0 &&
-        bytes[at + 7] === RecordKind.message &&
+        recordKindAt(bytes, at) === RecordKind.message &&
         record.seek(bytes, at + RECORD_FRAME_BYTES).kind !== 'route';
       if (end >= 0) visit(offset + at, end - at, isEntry ? record : undefined);
       at = Math.max(end, at + 1);

@@ -13,6 +13,7 @@ import {
   RecordKind,
   readSegmentStart,
   readUint32,
+  recordKindAt,
   recoverChecksumSeed,
   type SegmentStart,
   writeUint32,
@@ -122,7 +123,7 @@ export class Segment {
     const { at, bytes } = this;
     const end = findRecordEnd(bytes, at, this.salt + at);
     if (end < 0) return false;
-    this.kind = bytes[at + 7] as number;
+    this.kind = recordKindAt(bytes, at);
     this.body.open(bytes, at + RECORD_FRAME_BYTES, end);
     this.recordAt = at;
     this.at = end;
@@ -138,7 +139,8 @@ export class Segment {
   findNextRecord(kind?: number): number {
     const { bytes, salt } = this;
     for (let at = this.at + 1; at < bytes.length; at++)
-      if ((kind === undefined || kind === bytes[at + 7]) && findRecordEnd(bytes, at, salt + at) >= 0) return at;
+      if ((kind === undefined || kind === recordKindAt(bytes, at)) && findRecordEnd(bytes, at, salt + at) >= 0)
+        return at;
     return -1;
   }
 
@@ -163,7 +165,7 @@ export class Segment {
   /** Whether the damaged bytes from `at` up to `to` could contain a message. */
   mayHideMessage(to: number): boolean {
     const { at, bytes } = this;
-    const isMetadata = bytes[at + 7] === RecordKind.metadata && !this.hasZeroedSector;
+    const isMetadata = recordKindAt(bytes, at) === RecordKind.metadata && !this.hasZeroedSector;
     return to - at > GROUP_HEADER_BYTES && !isMetadata;
   }
 }
@@ -194,7 +196,7 @@ function findSalt(bytes: Uint8Array): number {
  * there.
  */
 function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
-  const kind = bytes[at + 7];
+  const kind = recordKindAt(bytes, at);
   if (kind !== RecordKind.group && kind !== RecordKind.groupAfterSync) return undefined;
   const salt = (recoverChecksumSeed(bytes, at) - at) >>> 0;
   const first = findRecordEnd(bytes, at, salt + at);

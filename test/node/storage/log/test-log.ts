@@ -3,13 +3,13 @@
 import { routeRumor, rumor } from '../../../../src/core/protocol/packet.js';
 import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
 import { type LogStore, type LogStoreOptions, openLogStore } from '../../../../src/node/storage/log/log-store.js';
-import { type LogReader, readLog, runSteps } from '../../../../src/node/storage/log/read-log.js';
+import { type LogVisitor, readLog, runSteps } from '../../../../src/node/storage/log/read-log.js';
 import type { MessageRecord, StoredEntry } from '../../../../src/node/storage/log/records.js';
 import { textOf } from '../../../support/messages.js';
 import type { TestLogDisk } from './test-log-disk.js';
 
-/** A `LogReader` that records everything that it receives. */
-export class RecordingReader implements LogReader {
+/** A `LogVisitor` that records everything that it receives. */
+export class RecordingReader implements LogVisitor {
   start = -1;
   nextIds: ReadonlyMap<string, number> = new Map();
   readonly messages: StoredEntry[] = [];
