@@ -9,7 +9,7 @@ import {
   type RestoredState,
 } from '../../src/core/rumors/log.js';
 import { type DurableEntry, type LogEntry, summarize } from '../../src/core/rumors/log-entry.js';
-import type { DurableSegments } from '../../src/core/rumors/log-segments.js';
+import type { DurableSegments, RepairableRecords } from '../../src/core/rumors/log-segments.js';
 import { DeletedKeys } from '../../src/core/rumors/log-selection.js';
 import { MemorySegments } from '../../src/node/storage/log/memory-segments.js';
 import { textOf, unnumbered } from '../support/messages.js';
@@ -127,6 +127,7 @@ class FakeSegments extends MemorySegments implements DurableSegments {
   end: number;
   size = 0;
   deleted: DeletedKeys;
+  damage?: RepairableRecords;
   onDeleted: DurableSegments['onDeleted'] = () => {};
   private readonly entries = new Map<number, LogEntry>();
 

@@ -1,9 +1,10 @@
-// Tests how a node recovers messages from its peers after its log was restored from an old backup.
+// Tests how a node recovers messages from its peers after its log was damaged or restored from an old backup.
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { FakeDurableLog } from './fake-durable-log.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { rumor } from '../../src/core/protocol/packet.js';
+import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
+import { NodeHarness, peer, vector } from './node-harness.js';
 
 const [ann, bob, cid] = [peer(1), peer(2), peer(3)];
 const NAMES = new Map([
@@ -97,4 +98,66 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node restored from an o
     for (const node of [restored, third, holder])
       expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
   });
+});
+
+/** Reports messages of Bob as damaged. Returns the IDs that are still damaged, which shrink as copies arrive. */
+function damage(node: NodeHarness, storage: FakeDurableLog, ...ids: readonly number[]): ReadonlySet<number> {
+  const damaged = new Set(ids);
+  storage.segments.damage = { restore: ({ origin, id }) => origin === 'Bob' && damaged.delete(id), abandon: () => {} };
+  for (const id of ids) node.run(({ rumors }) => rumors.setDamaged('Bob', id, true));
+  return damaged;
+}
+
+describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log: %o', (settings) => {
+  const entries = [1, 2, 3, 4, 5, 6].map((id) => rumorEntry('Bob', id, `text ${id}`, bob));
+
+  test('a node restores damaged messages even if its version vector does not fit in a datagram', () => {
+    const network = new Network(settings);
+    const others = Array.from({ length: 300 }, (_, at) => rumorEntry(`${at}`.padStart(250, '0'), 1, 'text 1', bob));
+    const storage = new FakeDurableLog({ entries: [...others, ...entries] });
+    const damaged = damage(network.start(ann, storage), storage, 3, 4);
+    network.start(bob, new FakeDurableLog({ entries: [...others, ...entries] }));
+    network.run(10);
+    expect([...damaged]).toEqual([]);
+  });
+
+  test('Status packets sent ahead of the anti-entropy schedule do not stop a node from requesting damaged messages', () => {
+    const peers = [ann, bob, cid, peer(4)];
+    const storage = new FakeDurableLog({ entries });
+    const node = new NodeHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });
+    damage(node, storage, 3, 4);
+    // Once the records are abandoned, only anti-entropy asks a course node for them.
+    node.wait(120_000);
+    for (const each of peers) node.receive(each, vector('Bob', 3));
+    let requestCount = 0;
+    for (let id = 1; id <= 20; id++) {
+      node.clear().receive(ann, rumor('Ann', id, 'x'));
+      for (const { to } of node.takeRumors()) node.receive(to, vector('Bob', 3, 'Ann', id + 1));
+      node.wait(500);
+      const wants = node.takeStatuses().flatMap(({ status }) => status.want);
+      requestCount += wants.filter(({ identifier, nextId }) => identifier === 'Bob' && nextId === 3).length;
+    }
+    expect(requestCount).toBeGreaterThan(8);
+  });
+
+  test('a node sends the messages between two damaged records to a peer that does not need the first record', () => {
+    const network = new Network(settings);
+    const storage = new FakeDurableLog({ entries });
+    damage(network.start(ann, storage), storage, 2, 5);
+    // This peer has already deleted the first two messages.
+    const third = network.start(cid, new FakeDurableLog({ nextIds: new Map([['Bob', 3]]) }));
+    network.run(10);
+    expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
+  });
+});
+
+test('a node still serves a recovered message after it has published its next message', () => {
+  const storage = new FakeDurableLog({ entries: [rumorEntry('Ann', 1, 'one')], nextOwnId: 3 });
+  const network = new Network();
+  const node = network.start(ann, storage);
+  network.run(10);
+  node.receive(bob, rumor('Ann', 2, 'found', new Uint8Array(8))).publish('new');
+  const third = network.start(cid);
+  network.run(10);
+  expect(textsOf(third, 'Ann')).toEqual(['1 one', '2 found', '3 new']);
 });
