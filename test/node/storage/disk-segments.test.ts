@@ -119,7 +119,7 @@ describe('DiskSegments', () => {
   test.each<[string, (files: Map<number, Uint8Array[]>) => unknown]>([
     ['is missing', (files) => files.delete(1)],
     ['belongs to another segment', (files) => files.set(1, files.get(2) ?? [])],
-    ['has damaged rows', (files) => files.get(1)?.[0]?.fill(7, 20, 22)],
+    ['has damaged rows', (files) => files.get(1)?.[0]?.fill(7, -2)],
     ['has no summary', (files) => files.get(1)?.pop()],
   ])('rebuilds an index that %s', (_, damage) => {
     const { disk, log } = restartWithMessages(({ indexes }) => void damage(indexes.files));
