@@ -261,7 +261,7 @@ export class NodeStorage implements DurableLog, StorageControl {
    * run a step.
    */
   async close(): Promise<void> {
-    this.segments.cache.close();
+    this.segments.close();
     const repairsSaved = new Promise<void>((resolve) => this.segments.damage.close(resolve));
     this.progressTimer.dispose();
     this.recordPeers(true);

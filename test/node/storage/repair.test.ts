@@ -132,6 +132,22 @@ describe('a node with a damaged log', () => {
     expect(read(joiner)).toEqual(withGaps('unavailable', ids));
   });
 
+  test('a joiner receives the messages that were unreadable only for a while', () => {
+    const disk = fillDisk();
+    const star = new Star(disk);
+    const open = disk.open.bind(disk);
+    FAULTS['read errors']?.(disk);
+    read(star.ann.node);
+    star.run(0.2);
+    expect(star.ann.storage.damagedRecords.unrepaired).toBeGreaterThan(0);
+    disk.open = open;
+    star.ann.now += 5_000;
+    star.run(0.2);
+    const joiner = star.add(3, []);
+    star.run(3);
+    expect(read(joiner)).toEqual(TEXTS);
+  });
+
   test('a course node receives no route rumor in place of a damaged message of another origin', () => {
     const star = new Star(flip(fillDisk(), 3), false);
     const joiner = star.add(3, []);

@@ -30,6 +30,8 @@ export class StorageHarness {
   readonly damage: string[] = [];
   /** The arguments of the calls to `onStall`. */
   readonly stalls: (string | undefined)[] = [];
+  /** The time of the storage, in milliseconds. Timers fire regardless of it. */
+  now = 0;
   readonly node: NodeHarness;
   readonly storage: NodeStorage;
   private readonly timers = new Set<() => void>();
@@ -50,7 +52,7 @@ export class StorageHarness {
       clock: {
         toWall: (at) => at,
         fromWall: (wall) => wall,
-        now: () => 0,
+        now: () => this.now,
         after: (_, act) => (this.timers.add(act), () => void this.timers.delete(act)),
       },
       random: () => random.next(),

@@ -64,6 +64,9 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   /** The indexes and the pages that are cached or are being loaded. */
   private readonly indexes = new Map<StoredSegment, CacheItem<SegmentIndex>>();
   private readonly pages = new Map<StoredSegment, Set<Page>>();
+  /** For each page with a read error, the positions that could not be read. The first page is read again next. */
+  private readonly unreadable: (readonly number[])[] = [];
+  private cancelReread: (() => void) | undefined;
   private lastPage: Page | undefined;
   private isStarting = false;
   private readonly record = new MessageRecord();
@@ -122,6 +125,13 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     };
     awaited.waiters.add(check);
     return () => void awaited?.waiters.delete(check);
+  }
+
+  /** Stops all reads. */
+  close(): void {
+    this.cancelReread?.();
+    this.cancelReread = () => {};
+    this.cache.close();
   }
 
   protected indexOf(segment: StoredSegment, mode: ReadMode): SegmentIndex | undefined {
@@ -198,7 +208,31 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     for (let each = page.position; each < endOf(page); each++)
       if (this.recordAt(page, bytes, each) === undefined) rows.set(each, index.at(each - segment.position));
     this.damage.add(segment, offsets[position - page.position] as number, rows);
+    if (page.rereadAt !== undefined) this.rereadLater([...rows.keys()]);
     return this.readDamaged(page, bytes, position, mode);
+  }
+
+  /** A read error can be temporary. Peers are not offered the affected records, so their reads would never show that. */
+  private rereadLater(positions: readonly number[]): void {
+    this.unreadable.push(positions);
+    this.cancelReread ??= this.options.clock.after(REREAD_DELAY_MS, () => this.reread());
+  }
+
+  /** Reads the pages with errors again, and pauses at the first that still fails, to spare a failing disk. */
+  private reread(): void {
+    const isMissing = (position: number): boolean => this.damage.missing.has(position);
+    for (let positions = this.unreadable[0]; positions !== undefined; positions = this.unreadable[0]) {
+      const blocked = positions.find((each) => isMissing(each) && this.decode(each, 'client') === undefined);
+      if (blocked !== undefined) {
+        this.cancelReread = this.whenReadable(blocked, () => this.reread());
+        return;
+      }
+      this.unreadable.shift();
+      if (!positions.some(isMissing)) continue;
+      this.cancelReread = undefined;
+      return this.rereadLater(positions);
+    }
+    this.cancelReread = undefined;
   }
 
   private onUnreadable({ number }: StoredSegment, { message }: Error): void {
