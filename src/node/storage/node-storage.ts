@@ -41,6 +41,8 @@ const STALL_TIMEOUT_MS = 5_000;
 export const LAST_OWN_ORIGIN_KEY = 'last-own-origin';
 /** Metadata key that stores the incarnation of the log. */
 const INCARNATION_KEY = 'incarnation';
+/** Metadata key that stores when the incarnation began, in Unix milliseconds. Set only in a cluster. */
+const INCARNATION_TIME_KEY = 'incarnation-time';
 
 /**
  * A node's persistent state: the log, the incarnation, the peers and routes, and the results of publish requests.
@@ -86,9 +88,9 @@ export class NodeStorage implements DurableLog, StorageControl {
     private readonly options: NodeStorageOptions,
     private restored: RestoredState | undefined,
   ) {
-    const { clock, newIncarnation } = options;
+    const { clock } = options;
     this.isNewIncarnation = store.dataLossReason !== undefined || !store.metadata.has(INCARNATION_KEY);
-    if (this.isNewIncarnation) store.setMetadata(INCARNATION_KEY, newIncarnation());
+    if (this.isNewIncarnation) for (const { key, value } of this.createIncarnation()) store.setMetadata(key, value);
     this.hasRenewed = this.isNewIncarnation;
     store.onFull = () => this.onDiskFull();
     this.storedResponses = new StoredResponses(store.metadata, options.retention.bytes);
@@ -169,7 +171,7 @@ export class NodeStorage implements DurableLog, StorageControl {
       ? this.metadataOfOwn(summary)
       : kind === 'gap'
         ? undefined
-        : this.renewIncarnationFor(origin);
+        : this.renewIncarnationFor(origin, summary.publishedAt);
     if (origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     this.store.append(stored, metadata, summary);
   }
@@ -332,14 +334,24 @@ export class NodeStorage implements DurableLog, StorageControl {
    * Starts a new incarnation if a peer delivers one of this node's own messages that is missing from the log.
    *
    * A node always saves a message before sending it, so the log must have been rolled back. Clients may already have
-   * seen different messages at the positions that will be assigned next.
+   * seen different messages at the positions that will be assigned next. A message from before the incarnation shows no
+   * rollback. For example, a replacement fetches the messages of its predecessor with the same name.
    *
    * @returns The metadata records to save, or undefined if the incarnation does not change.
    */
-  private renewIncarnationFor(origin: string): readonly MetadataRecord[] | undefined {
+  private renewIncarnationFor(origin: string, publishedAt?: number): readonly MetadataRecord[] | undefined {
     if (this.hasRenewed || nodeNameOf(origin) !== this.name) return undefined;
+    const beganAt = Number(this.store.metadata.get(INCARNATION_TIME_KEY) ?? 0);
+    if (publishedAt !== undefined && publishedAt < beganAt) return undefined;
     this.hasRenewed = true;
-    return [{ key: INCARNATION_KEY, value: this.options.newIncarnation() }];
+    return this.createIncarnation();
+  }
+
+  private createIncarnation(): readonly MetadataRecord[] {
+    const { clock, cluster, newIncarnation } = this.options;
+    const incarnation = { key: INCARNATION_KEY, value: newIncarnation() };
+    if (cluster === undefined) return [incarnation];
+    return [incarnation, { key: INCARNATION_TIME_KEY, value: String(Math.floor(clock.toWall(clock.now()))) }];
   }
 
   private runWhenSaved(callbacks: readonly (() => void)[]): void {

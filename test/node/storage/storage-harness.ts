@@ -19,6 +19,7 @@ interface StorageHarnessOptions {
   readonly memory?: number;
   readonly settings?: Partial<Settings>;
   readonly sync?: SyncMode;
+  readonly now?: number;
   readonly retentionBytes?: number;
 }
 
@@ -31,15 +32,25 @@ export class StorageHarness {
   /** The arguments of the calls to `onStall`. */
   readonly stalls: (string | undefined)[] = [];
   /** The time of the storage, in milliseconds. Timers fire regardless of it. */
-  now = 0;
+  now: number;
   readonly node: NodeHarness;
   readonly storage: NodeStorage;
   private readonly timers = new Set<() => void>();
 
   constructor(
     private readonly disk: TestLogDisk,
-    { seed, cluster, epoch, memory, settings, sync = 'always', retentionBytes = 60_000 }: StorageHarnessOptions,
+    {
+      seed,
+      cluster,
+      epoch,
+      memory,
+      settings,
+      sync = 'always',
+      retentionBytes = 60_000,
+      now = 0,
+    }: StorageHarnessOptions,
   ) {
+    this.now = now;
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
       name: 'Ann',
