@@ -148,6 +148,8 @@ class LogRecovery {
   private readonly summaries: StoredSegment[] = [];
   private readonly damage: DamagedRange[] = [];
   private readonly strings = new Map<string, string>();
+  /** Contains one segment after the other. Separate buffers would pile up until the next garbage collection. */
+  private buffer = new Uint8Array(0);
   private last: Segment | undefined;
   private syncedPosition = 0;
   private trailingBytes = 0;
@@ -262,7 +264,9 @@ class LogRecovery {
 
   private beginScan(link: ChainedSegment): SegmentScan {
     const { number, head, next } = link;
-    const segment = Segment.load(this.disk, number, undefined, head?.salt);
+    // Full segments differ slightly in size.
+    if (this.buffer.length < link.bytes) this.buffer = new Uint8Array(link.bytes + (link.bytes >>> 4));
+    const segment = Segment.load(this.disk, number, { salt: head?.salt, buffer: this.buffer });
     const snapshot = this.readSnapshot(link);
     if (snapshot !== undefined) this.state = snapshot;
     else

@@ -31,14 +31,17 @@ export function openIfPresent(disk: LogDisk, name: string): LogFile | undefined 
  * Reads a range of a file and closes the file. The result is shorter if the file ends within the range.
  *
  * @param onError If set, is called instead of throwing a read error. Unreadable blocks then read as zeros.
+ * @param buffer Receives the result if it is large enough.
  */
 export function* readAndClose(
   file: ReadableFile | undefined,
   at: number,
   to: number,
   onError?: () => void,
+  buffer?: Uint8Array,
 ): Reading<Uint8Array> {
-  const target = new Uint8Array(Math.max(0, Math.min(to, file?.size ?? 0) - at));
+  const length = Math.max(0, Math.min(to, file?.size ?? 0) - at);
+  const target = buffer !== undefined && length <= buffer.length ? buffer.subarray(0, length) : new Uint8Array(length);
   try {
     if (file !== undefined && target.length > 0) yield* fill(file, at, target, onError);
     return target;

@@ -55,6 +55,14 @@ export function writeFileHeader(target: Uint8Array, salt: number): void {
   for (let at = MAGIC.length; at < FILE_HEADER_BYTES; at += 4) writeUint32(target, at, salt);
 }
 
+interface LoadOptions {
+  readonly maxBytes?: number;
+  /** The salt of the checksums. By default, it is read from the file. */
+  readonly salt?: number | undefined;
+  /** Memory to load the file into, if it is large enough. */
+  readonly buffer?: Uint8Array;
+}
+
 /**
  * A cursor over the records of a segment file that has been loaded into memory. `kind` and `body` describe the record
  * that was read last.
@@ -84,21 +92,25 @@ export class Segment {
   }
 
   /** Loads up to `maxBytes` of a segment file. A missing file is empty, and unreadable blocks contain zeros. */
-  static load(disk: LogDisk, number: number, maxBytes = Number.POSITIVE_INFINITY, salt?: number): Segment {
+  static load(
+    disk: LogDisk,
+    number: number,
+    { maxBytes = Number.POSITIVE_INFINITY, salt, buffer }: LoadOptions = {},
+  ): Segment {
     const file = openIfPresent(disk, segmentName(number));
     const { identity = '', size = 0 } = file ?? {};
-    return new Segment(number, identity, size, readNow(readAndClose(file, 0, maxBytes, ignoreError)), salt);
+    return new Segment(number, identity, size, readNow(readAndClose(file, 0, maxBytes, ignoreError, buffer)), salt);
   }
 
   /** Loads just enough of a segment file to call `readStart`. */
   static loadHead(disk: LogDisk, number: number): Segment {
-    return Segment.load(disk, number, HEAD_BYTES);
+    return Segment.load(disk, number, { maxBytes: HEAD_BYTES });
   }
 
   /** Loads enough of a segment file to read a snapshot with this number of records, unless it is damaged. */
   static loadSnapshot(disk: LogDisk, number: number, records: number): Segment | undefined {
     for (let maxBytes = HEAD_BYTES; ; maxBytes *= 8) {
-      const segment = Segment.load(disk, number, maxBytes);
+      const segment = Segment.load(disk, number, { maxBytes });
       let count = 0;
       for (segment.readStart(); count < records && segment.next(); ) count++;
       if (count === records && segment.readStart() !== undefined) return segment;
