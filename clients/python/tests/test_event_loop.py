@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import signal
 import socket
 import sqlite3
 import threading
@@ -242,7 +243,10 @@ def test_a_canceled_run_can_be_continued(create_network: StartNetwork) -> None:
         asyncio.run(main(network.address, network.name))
 
 
-def test_a_run_can_be_continued_after_ctrl_c(create_network: StartNetwork) -> None:
+def test_a_run_can_be_continued_after_ctrl_c(create_network: StartNetwork, request: pytest.FixtureRequest) -> None:
+    # If a shell has started the tests in the background, SIGINT is ignored and interrupt_main does nothing.
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    request.addfinalizer(lambda: signal.signal(signal.SIGINT, previous))
     with create_network(nodes=2) as network, EventLoop(network) as loop:
         loop.call_later(0, threading.Timer(0.2, interrupt_main).start)
         with pytest.raises(KeyboardInterrupt):
