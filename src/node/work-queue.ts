@@ -1,5 +1,3 @@
-import { setImmediate } from 'node:timers';
-
 /** Time that the jobs of one queue may take per event-loop iteration, in milliseconds. */
 const BUDGET_MS = 4;
 /** Estimated rate at which callers encode and send the result of a job, in bytes per millisecond. */

@@ -210,9 +210,9 @@ describe('RunEventLoop in virtual time', () => {
     expect(text).toMatch(/application clocks at the failure: n1 9466\d+\.\d+ s, n2 9466/);
     const shown = /application clock offsets \(\+ is ahead\): n1 ([+-]\S+) s, n2 ([+-]\S+) s/.exec(text) ?? [];
     const offsets = batch?.events.map(({ payload }) =>
-      payload?.$case === 'started' ? expect.closeTo(Number(payload.value.clockOffsetMicros) / 1e6, 2) : undefined,
+      payload?.$case === 'started' ? Number(payload.value.clockOffsetMicros) / 1e6 : Number.NaN,
     );
-    expect([Number(shown[1]), Number(shown[2])]).toEqual(offsets);
+    expect([Number(shown[1]), Number(shown[2])]).toEqual(offsets?.map((offset) => expect.closeTo(offset, 2)));
   });
 
   test('delivers the messages of a stdio node', async () => {

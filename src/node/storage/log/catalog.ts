@@ -11,7 +11,7 @@ import { type IndexRow, SegmentIndex } from './segment-index.js';
 const MAX_SEGMENT_ENTRIES = 65_536;
 
 /** The messages of one origin in one segment. */
-export interface Extent {
+export interface OriginExtent {
   readonly segment: SegmentSummary;
   readonly origin: string;
   /** Position of the message that was logged first. */
@@ -33,13 +33,13 @@ export class SegmentSummary {
   end: number;
   /** The sum of `EntrySummary.size` over the entries. */
   size = 0;
-  extents: Extent[] = [];
+  extents: OriginExtent[] = [];
   gaps: LoggedGap[] = [];
   /** Pairs of a key (see log-selection.ts) and the last row with that key, sorted by key. Set when sealed. */
   keys: Uint32Array | undefined;
   /** Undefined if the index is only on disk. The index of the newest segment is always in memory. */
   index: SegmentIndex | undefined = new SegmentIndex();
-  private extentsBySlot: (Extent | undefined)[] = [];
+  private extentsBySlot: (OriginExtent | undefined)[] = [];
 
   constructor(readonly position: number) {
     this.end = position;
@@ -54,7 +54,7 @@ export class SegmentSummary {
   }
 
   /** Adds the next entry. Returns its extent if it is a rumor. */
-  add(entry: EntrySummary, row: IndexRow, sender: string | undefined): Extent | undefined {
+  add(entry: EntrySummary, row: IndexRow, sender: string | undefined): OriginExtent | undefined {
     const { kind, origin, firstId, id, publishedAt } = entry;
     const slot = (this.index as SegmentIndex).add(row);
     const position = this.end++;
@@ -127,9 +127,9 @@ export function toIndexRow(entry: StoredSummary, offset: number, size: number): 
   };
 }
 
-interface OriginExtents {
+interface ExtentList {
   /** In the order of the log. */
-  readonly extents: Extent[];
+  readonly extents: OriginExtent[];
   /** Whether all IDs of each extent exceed those of the previous extent, which allows a binary search. */
   isOrdered: boolean;
 }
@@ -137,7 +137,7 @@ interface OriginExtents {
 /** The segments of a log, oldest first, and the extents of each origin. */
 export class Catalog<Summary extends SegmentSummary> {
   readonly segments: Summary[] = [];
-  private readonly origins = new Map<string, OriginExtents>();
+  private readonly origins = new Map<string, ExtentList>();
 
   get newest(): Summary | undefined {
     return this.segments[this.segments.length - 1];
@@ -160,7 +160,7 @@ export class Catalog<Summary extends SegmentSummary> {
   shift(): Summary {
     const segment = this.segments.shift() as Summary;
     for (const { origin } of segment.extents) {
-      const { extents } = this.origins.get(origin) as OriginExtents;
+      const { extents } = this.origins.get(origin) as ExtentList;
       extents.shift();
       if (extents.length === 0) this.origins.delete(origin);
     }
@@ -178,20 +178,20 @@ export class Catalog<Summary extends SegmentSummary> {
   }
 
   /** Returns the first extent of an origin that has an ID of at least `id`. */
-  firstExtentFrom(origin: string, id: number): Extent | undefined {
+  firstExtentFrom(origin: string, id: number): OriginExtent | undefined {
     const known = this.origins.get(origin);
     if (known?.isOrdered === true) return known.extents[countBelow(known.extents, id)];
     return known?.extents.find(({ lastId }) => lastId >= id);
   }
 
   /** Returns the extents of an origin that overlap the IDs from `from` through `to`, in the order of the log. */
-  listExtents(origin: string, from: number, to: number): readonly Extent[] {
+  listExtents(origin: string, from: number, to: number): readonly OriginExtent[] {
     const known = this.origins.get(origin);
     if (known === undefined) return [];
     const { extents, isOrdered } = known;
-    const found: Extent[] = [];
+    const found: OriginExtent[] = [];
     for (let at = isOrdered ? countBelow(extents, from) : 0; at < extents.length; at++) {
-      const extent = extents[at] as Extent;
+      const extent = extents[at] as OriginExtent;
       if (extent.firstId <= to && extent.lastId >= from) found.push(extent);
       else if (isOrdered) break;
     }
@@ -199,7 +199,7 @@ export class Catalog<Summary extends SegmentSummary> {
   }
 
   /** Records an extent that is new, or whose lowest ID has changed. */
-  private register(extent: Extent): void {
+  private register(extent: OriginExtent): void {
     const known = this.origins.get(extent.origin);
     if (known === undefined) return void this.origins.set(extent.origin, { extents: [extent], isOrdered: true });
     if (known.extents.at(-1) !== extent) known.extents.push(extent);
@@ -207,6 +207,6 @@ export class Catalog<Summary extends SegmentSummary> {
   }
 }
 
-function countBelow(extents: readonly Extent[], id: number): number {
-  return lowerBound(0, extents.length, (at) => (extents[at] as Extent).lastId < id);
+function countBelow(extents: readonly OriginExtent[], id: number): number {
+  return lowerBound(0, extents.length, (at) => (extents[at] as OriginExtent).lastId < id);
 }

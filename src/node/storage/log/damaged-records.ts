@@ -13,7 +13,6 @@ import type { NodeStorageOptions, StorageHost } from '../storage-host.js';
 import type { StoredSegment } from './index-file.js';
 import type { LogDisk } from './log-disk.js';
 import { wakeAll } from './read-cache.js';
-import type { StoredEntry } from './records.js';
 import { RepairFile } from './repair-file.js';
 import { repairName, segmentName } from './segment.js';
 import type { IndexRow } from './segment-index.js';
@@ -201,11 +200,4 @@ export class DamagedRecords implements RepairableRecords {
       this.save();
     });
   }
-}
-
-/** Returns the entry that stands for a damaged record. The index has enough to recreate a gap. */
-export function gapInPlaceOf({ kind, origin, id, detail }: IndexRow, at: number): StoredEntry {
-  const wasGap = kind === 'gap' && id > 0;
-  const gap = { firstId: wasGap ? detail : id, lastId: id, reason: wasGap ? 'unavailable' : 'damaged' } as const;
-  return { kind: 'gap', origin, gap, receivedFrom: undefined, at };
 }

@@ -8,7 +8,7 @@ import type { LogEntry } from '../../../core/rumors/log-entry.js';
 import type { DurableSegments, ReadMode } from '../../../core/rumors/log-segments.js';
 import type { DeletedKeys } from '../../../core/rumors/log-selection.js';
 import type { NodeStorageOptions } from '../storage-host.js';
-import { DamagedRecords, gapInPlaceOf } from './damaged-records.js';
+import { DamagedRecords } from './damaged-records.js';
 import { loadDeletedKeys, recordDeletedKeys } from './deleted-keys.js';
 import type { StoredSegment } from './index-file.js';
 import { loadIndex } from './load-segment.js';
@@ -27,7 +27,7 @@ import {
 import type { RepairBlock, RepairFile } from './repair-file.js';
 import { openIfPresent, readAndClose } from './scan-file.js';
 import { segmentName } from './segment.js';
-import type { IndexRow, SegmentIndex } from './segment-index.js';
+import { gapInPlaceOf, type IndexRow, type SegmentIndex } from './segment-index.js';
 import { SegmentReader } from './segment-reader.js';
 
 const CACHE_BYTES = { min: 65_536, max: 33_554_432 };

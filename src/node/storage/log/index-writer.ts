@@ -13,7 +13,7 @@ const WRITE_INTERVAL_MS = 10;
 const BATCH_ROWS = 8_192;
 
 /** Schedules a callback, and returns a function that cancels it. */
-export type Scheduler = (ms: number, act: () => void) => () => void;
+export type StartTimer = (ms: number, act: () => void) => () => void;
 
 export class IndexWriter {
   /** Called when the writer no longer needs the index of a sealed segment. */
@@ -31,7 +31,7 @@ export class IndexWriter {
   /** @param after If undefined, rows are written as soon as they are saved. */
   constructor(
     private readonly files: IndexFiles,
-    private after: Scheduler | undefined,
+    private after: StartTimer | undefined,
   ) {}
 
   /** Starts the index file of the newest segment, replacing any earlier file. */

@@ -18,7 +18,7 @@ import type { SyncMode } from '../../sync-mode.js';
 import { isDiskFullError, isTemporaryError } from '../disk-full.js';
 import { Catalog, toIndexRow } from './catalog.js';
 import { pickIdentity, StoredSegment } from './index-file.js';
-import { IndexWriter, type Scheduler } from './index-writer.js';
+import { IndexWriter, type StartTimer } from './index-writer.js';
 import type { LogDisk, LogFile } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,
@@ -60,7 +60,7 @@ export interface LogStoreOptions {
    */
   random(): number;
   /** Lets the store combine small writes to an index file. */
-  readonly after?: Scheduler | undefined;
+  readonly after?: StartTimer | undefined;
 }
 
 const NO_METADATA: readonly MetadataRecord[] = [];

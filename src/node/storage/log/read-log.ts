@@ -9,7 +9,6 @@
 import type { EntrySummary } from '../../../core/rumors/log-entry.js';
 import { ANY_TOPIC_KEY } from '../../../core/rumors/log-selection.js';
 import { toIndexRow } from './catalog.js';
-import { gapInPlaceOf } from './damaged-records.js';
 import { encodeIndex, pickIdentity, readIndexHead, readSummary, StoredSegment } from './index-file.js';
 import { completeRows, identifyRows, loadStoredRows } from './load-segment.js';
 import type { LogDisk } from './log-disk.js';
@@ -27,7 +26,7 @@ import { RepairFile } from './repair-file.js';
 import { scanRecords } from './scan-file.js';
 import { Segment, segmentName } from './segment.js';
 import { type ChainedSegment, findChain, wrongOrderError } from './segment-chain.js';
-import { type IndexRow, SegmentIndex } from './segment-index.js';
+import { gapInPlaceOf, type IndexRow, SegmentIndex } from './segment-index.js';
 
 /** Receives the contents of a log while the log is being read. */
 export interface LogVisitor {

@@ -5,6 +5,7 @@ import { lowerBound } from '../../../core/collections.js';
 import { ENTRY_KINDS, type LogEntryKind } from '../../../core/rumors/log-entry.js';
 import type { IndexedEntry } from '../../../core/rumors/log-segments.js';
 import { keyOfNode, type Selector } from '../../../core/rumors/log-selection.js';
+import type { StoredEntry } from './records.js';
 
 /** One row of an index. On a disk, `size` is the length of the record, including its frame. */
 export interface IndexRow extends Omit<IndexedEntry, 'nodeKey'> {
@@ -202,4 +203,11 @@ function kindIn(label: number): LogEntryKind {
 
 function topicKeyIn(label: number): number {
   return (label >>> 2) & 0xfff;
+}
+
+/** Returns the entry that stands for a damaged record. The index has enough to recreate a gap. */
+export function gapInPlaceOf({ kind, origin, id, detail }: IndexRow, at: number): StoredEntry {
+  const wasGap = kind === 'gap' && id > 0;
+  const gap = { firstId: wasGap ? detail : id, lastId: id, reason: wasGap ? 'unavailable' : 'damaged' } as const;
+  return { kind: 'gap', origin, gap, receivedFrom: undefined, at };
 }

@@ -4,7 +4,7 @@
 import { entrySize, type LogEntry } from '../../../core/rumors/log-entry.js';
 import { type LogSegments, NOT_LOGGED, type ReadMode } from '../../../core/rumors/log-segments.js';
 import type { Selector } from '../../../core/rumors/log-selection.js';
-import type { Catalog, Extent, SegmentSummary } from './catalog.js';
+import type { Catalog, OriginExtent, SegmentSummary } from './catalog.js';
 import type { SegmentIndex } from './segment-index.js';
 
 /** Number of decoded entries that readers share, and the maximum size of each. Together, they take up to 2 MiB. */
@@ -52,7 +52,7 @@ export abstract class SegmentReader<Summary extends SegmentSummary> implements L
     if (newest !== undefined && newRow !== undefined) return newest.position + newRow;
     const extents = this.catalog.listExtents(origin, id, id);
     for (let at = extents.length - 1; at >= 0; at--) {
-      const { segment } = extents[at] as Extent;
+      const { segment } = extents[at] as OriginExtent;
       const index = this.indexOf(segment as Summary, mode);
       if (index === undefined) return undefined;
       const row = index.find(origin, id);

@@ -246,6 +246,10 @@ class EmulatedStorageControl implements StorageControl {
     return this.storage.bytes;
   }
 
+  get damagedRecords(): StorageControl['damagedRecords'] {
+    return this.storage.damagedRecords;
+  }
+
   async saved(): Promise<void> {
     this.closing.throwIfAborted();
     const done = this.clock.beginWait();

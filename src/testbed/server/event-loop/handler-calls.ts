@@ -105,7 +105,7 @@ export class HandlerCalls {
   private findMethod(path: string): RpcMethod {
     const [method, scope] = [this.methods.get(path), getRequiredScope(path)];
     if (method === undefined || scope === undefined || !endsByItself(method))
-      throw invalidRequest(`invalid method "${path}": must be a unary method, DownloadFile or SearchFiles`);
+      throw invalidRequest(`invalid method "${path}": must be a unary method, a file download or a file search`);
     if (scope !== 'public') requireScope(this.stream, scope, nameOf(path));
     return method;
   }

@@ -42,7 +42,8 @@ export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hoste
   if (!converged || deliveries.length > 0) {
     const reasons = description.split('\n');
     const omitted = reasons.splice(MAX_EXPLANATION_LINES).length;
-    if (omitted > 0) reasons.push(`and ${formatCount(omitted, 'more line')}; call Explain for details`);
+    if (omitted > 0)
+      reasons.push(`and ${formatCount(omitted, 'more line')}; the network's explain method returns all lines`);
     lines.push(converged ? 'not delivered:' : 'not converged:', ...reasons.map((reason) => `  ${reason}`));
   }
   return { text: [...lines, ...(await describePrograms(hosted.engine))].join('\n') };
