@@ -1,7 +1,7 @@
 // Tests the AwaitRumors method.
 
 import { Status } from 'nice-grpc';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { StorageControl } from '../../src/node/control/node-control.js';
 import { FakeControl } from './fake-control.js';
 import { callError, type NodeClient, startTestServer } from './test-server.js';
@@ -54,10 +54,12 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
     Object.assign(new FakeControl(), { storage: storage as StorageControl }),
   );
   control.accept('bob', 'x');
+  const savedEnd = vi.spyOn(control.log, 'end', 'get').mockReturnValue(0);
   let isAnswered = false;
   const answer = call(client).then(() => (isAnswered = true));
   for (let attempt = 0; attempt < 3; attempt++) await client.getNode({});
   expect(isAnswered).toBe(false);
+  savedEnd.mockRestore();
   save();
   expect(await answer).toBe(true);
 });

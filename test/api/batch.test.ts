@@ -1,6 +1,6 @@
 // Tests BatchSendMessages on real and emulated nodes.
 
-import { readdirSync, readFileSync, truncateSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
@@ -89,6 +89,8 @@ test('the retry of a batch that a crash cut short reports the first missing mess
     const path = join(file.parentPath, file.name);
     const tornAt = file.isFile() ? readFileSync(path).indexOf('message 3') : -1;
     if (tornAt >= 0) truncateSync(path, tornAt);
+    // An index lists only saved messages, so it would identify the truncation as damage instead of a crash.
+    if (path.endsWith('.index')) rmSync(path);
   }
 
   const { client } = await start({ directories });
