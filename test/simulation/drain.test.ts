@@ -8,7 +8,7 @@ import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { EmulatedCluster } from './membership/emulated-cluster.js';
 
-const COMPLETE: DrainReport = { remainingMessages: 0, isOnDisk: false, isFailure: false };
+const COMPLETE: DrainReport = { remainingMessages: 0, messagesOnDisk: 0, isFailure: false };
 const BURST = 1_000;
 
 type Setup = 'course' | 'cluster' | 'membership';
@@ -110,7 +110,7 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
     nodes[0].stop();
     publish(nodes[1], 7);
     const { reports, duration } = stop(network, nodes[1]);
-    expect(reports).toEqual([{ remainingMessages: 7, isOnDisk: false, isFailure: false }]);
+    expect(reports).toEqual([{ remainingMessages: 7, messagesOnDisk: 0, isFailure: false }]);
     expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 1_100);
   });
 
@@ -118,7 +118,7 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
     const { network, nodes } = start(setup, 1);
     publish(nodes[0], 3);
     expect(stop(network, nodes[0])).toEqual({
-      reports: [{ remainingMessages: 3, isOnDisk: false, isFailure: false }],
+      reports: [{ remainingMessages: 3, messagesOnDisk: 0, isFailure: false }],
       duration: 0,
     });
   });
@@ -184,7 +184,7 @@ describe.each(['course', 'cluster', 'membership'] as const)(
       spawn(1, { joinHistory: 5 });
       network.run(5_000);
       const { reports, duration } = stop(network, nodes[0]);
-      expect(reports).toEqual([{ remainingMessages: 15, isOnDisk: false, isFailure: false }]);
+      expect(reports).toEqual([{ remainingMessages: 15, messagesOnDisk: 0, isFailure: false }]);
       expect(duration).toBeLessThan(400);
     });
   },
@@ -195,7 +195,7 @@ test('a relay whose source is silent reports unconfirmed messages without a fail
   publish(nodes[0], 10);
   network.run(5_000);
   network.send = () => {};
-  expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 10, isOnDisk: false, isFailure: false }]);
+  expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 10, messagesOnDisk: 0, isFailure: false }]);
 });
 
 describe('an emulated member that restarts with its memory', () => {
@@ -232,7 +232,7 @@ describe('a member that is still joining', () => {
     const joiner = spawn(1);
     publish(joiner, 5);
     expect(stop(network, joiner)).toEqual({
-      reports: [{ remainingMessages: 5, isOnDisk: false, isFailure: true }],
+      reports: [{ remainingMessages: 5, messagesOnDisk: 0, isFailure: true }],
       duration: 2_000,
     });
   });
@@ -244,7 +244,7 @@ test('a graceful stop ends before drainTimeout if a responsive neighbor takes no
   network.send = (bytes, from, to) => void (bytes.length < 500 && send(bytes, from, to));
   nodes[1].publish('x'.repeat(900));
   const { reports, duration } = stop(network, nodes[1]);
-  expect(reports).toEqual([{ remainingMessages: 1, isOnDisk: false, isFailure: true }]);
+  expect(reports).toEqual([{ remainingMessages: 1, messagesOnDisk: 0, isFailure: true }]);
   expect(duration).toBeGreaterThanOrEqual(5_000);
   expect(duration).toBeLessThan(6_000);
 });

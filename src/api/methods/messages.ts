@@ -17,7 +17,7 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
 import { awaitChange, awaitVersionVector, type WaitOptions } from '../../node/control/change-notifier.js';
-import { findFirstUnsavedIds, resolveOrigin } from '../../node/control/version-vector.js';
+import { resolveOrigin } from '../../node/control/version-vector.js';
 import { type EntryFilter, isTruncated, LogReader, readPage } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
@@ -212,7 +212,7 @@ function progressInterval(request: WatchRumorsRequest): number {
 
 /** Returns the version vector at `log.end`. It excludes unsaved entries, which a watch has yet to deliver. */
 function visibleVersionVector({ control, log }: ReadonlyServiceContext): VersionVectorEntry[] {
-  const firstUnsavedIds = findFirstUnsavedIds(log);
+  const firstUnsavedIds = log.findFirstUnsavedIds();
   return control
     .query((node) => node.vector())
     .map(({ identifier, nextId }) =>

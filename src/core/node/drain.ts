@@ -23,8 +23,8 @@ import type { RouteRepair } from '../unicast/route-repair.js';
 export interface DrainReport {
   /** Number of messages that no remaining neighbor has confirmed, including private messages. */
   readonly remainingMessages: number;
-  /** Whether the remaining messages are all on disk, from where a restarted node sends them again. */
-  readonly isOnDisk: boolean;
+  /** Number of the remaining messages that are on disk, from where a restarted node sends them again. */
+  readonly messagesOnDisk: number;
   /**
    * Whether the stop has failed. That is the case if this node may have the only copy of a message that is not on disk
    * and that a neighbor could accept, and the node's cluster has other live members or was never reached.
@@ -139,21 +139,26 @@ export class Drain implements Timer {
   }
 
   private createReport(): DrainReport {
-    const { durable, next } = this.parts.rumors.log;
+    const { progress } = this.host;
+    const { log } = this.parts.rumors;
     const router = this.host.router();
+    // Unless the disk is full, the node saves its pending writes before it exits.
+    const unsavedIds = log.durable?.full === undefined ? undefined : log.findFirstUnsavedIds();
+    const savedEnd = ({ name }: Origin, endId: number): number =>
+      log.durable === undefined ? 1 : Math.min(endId, unsavedIds?.get(name) ?? endId);
     // The count includes the messages that all neighbors have skipped, although the drain does not wait for them.
-    const rumors = this.sumOverOrigins((origin, to) => this.host.progress.countUnreplicated(origin, { from: 1, to }));
+    const countBelow = (origin: Origin, to: number): number => progress.countUnreplicated(origin, { from: 1, to });
     const endangeredRumors = this.sumOverOrigins((origin, endId) =>
-      this.hasSilentSource(origin) ? 0 : this.countPending(origin, endId),
+      this.hasSilentSource(origin)
+        ? 0
+        : this.countPending(origin, endId) - this.countPending(origin, savedEnd(origin, endId)),
     );
     // A restarted node sends the rumors on its disk again, but not its private messages.
     const privateMessages = router ? router.heldMessageCount + router.undeliveredCount - this.undeliveredAtStart : 0;
-    const areRumorsOnDisk = durable !== undefined && (durable.full === undefined || durable.persistedEnd >= next);
-    const isLost = privateMessages > 0 || (endangeredRumors > 0 && !areRumorsOnDisk);
     return {
-      remainingMessages: rumors + privateMessages,
-      isOnDisk: areRumorsOnDisk && privateMessages === 0,
-      isFailure: isLost && this.doesClusterContinue(),
+      remainingMessages: this.sumOverOrigins(countBelow) + privateMessages,
+      messagesOnDisk: this.sumOverOrigins((origin, endId) => countBelow(origin, savedEnd(origin, endId))),
+      isFailure: endangeredRumors + privateMessages > 0 && this.doesClusterContinue(),
     };
   }
 

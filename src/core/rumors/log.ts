@@ -200,6 +200,16 @@ export class MessageLog {
     return found === undefined ? undefined : Math.max(found, this.oldest - 1);
   }
 
+  /** Returns the first ID of each origin that readers cannot see yet, because its log entry is not saved. */
+  findFirstUnsavedIds(): ReadonlyMap<string, number> {
+    const firstIds = new Map<string, number>();
+    for (let position = this.next - 1; position >= this.end; position--) {
+      const { origin, firstId } = summarize(this.at(position));
+      if (firstId > 0) firstIds.set(origin, firstId);
+    }
+    return firstIds;
+  }
+
   /** Returns whether a deleted entry at or after `position` may have been selected. */
   mayHaveDeleted(position: number, selection: LogSelection): boolean {
     return position < this.oldest && position < (this.deleted as DeletedKeys).endOfMatches(new Selector(selection));

@@ -4,11 +4,16 @@ import type { DrainReport } from '../../core/node/drain.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 
 /** Describes the messages that a graceful stop has not handed over. */
-export function describeRemainingMessages({ remainingMessages: count, isOnDisk }: DrainReport): string {
-  const outcome = isOnDisk
-    ? 'unconfirmed messages are on disk, and the node offers them again after a restart'
-    : 'unconfirmed messages are lost unless another node has them';
-  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed; ${outcome}`;
+export function describeRemainingMessages(report: DrainReport): string {
+  const count = report.remainingMessages;
+  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed; ${describeOutcome(report)}`;
+}
+
+function describeOutcome({ remainingMessages, messagesOnDisk }: DrainReport): string {
+  if (messagesOnDisk === 0) return 'unconfirmed messages are lost unless another node has them';
+  if (messagesOnDisk === remainingMessages)
+    return 'unconfirmed messages are on disk, and the node offers them again after a restart';
+  return `the node has ${messagesOnDisk} of them on disk to offer again after a restart; the rest (${remainingMessages - messagesOnDisk}) are lost unless another node has them`;
 }
 
 /** Throws HANDOVER_FAILED if a graceful stop has failed. */

@@ -2,8 +2,6 @@
 
 import { joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import type { Want } from '../../core/protocol/packet.js';
-import type { MessageLog } from '../../core/rumors/log.js';
-import { summarize } from '../../core/rumors/log-entry.js';
 import type { NodeView } from './node-control.js';
 
 /** A client's reference to the rumors of an origin up to and including `lastId`. */
@@ -27,18 +25,8 @@ export function resolveOrigin(node: NodeView, { origin, epoch = '' }: Omit<Reque
   return epoch === '' ? (node.latestOriginOf?.(origin) ?? origin) : joinOrigin(origin, epoch);
 }
 
-/** Returns the first ID of each origin that readers cannot see yet, because its log entry is not saved. */
-export function findFirstUnsavedIds(log: MessageLog): ReadonlyMap<string, number> {
-  const firstIds = new Map<string, number>();
-  for (let position = log.next - 1; position >= log.end; position--) {
-    const { origin, firstId } = summarize(log.at(position));
-    if (firstId > 0) firstIds.set(origin, firstId);
-  }
-  return firstIds;
-}
-
 /** Returns whether a node has accepted one of the requested rumors but has not saved it yet. */
 export function hasUnsavedRumors(node: NodeView, vector: readonly RequestedRumors[]): boolean {
-  const firstIds = findFirstUnsavedIds(node.log);
+  const firstIds = node.log.findFirstUnsavedIds();
   return vector.some((each) => (firstIds.get(resolveOrigin(node, each)) ?? Number.POSITIVE_INFINITY) <= each.lastId);
 }

@@ -1,7 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { DrainReport } from '../../../src/core/node/drain.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
+import { describeRemainingMessages } from '../../../src/node/control/drain-report.js';
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
@@ -61,6 +63,21 @@ test.each(['always', 'interval'] as const)(
     expect(node.failures).toEqual(['DISK_FAILED']);
   },
 );
+
+test('a node that stops on a full disk reports only its unsaved messages as lost', () => {
+  const disk = new TestLogDisk();
+  const ann = new StorageHarness(disk, { seed: 1 });
+  for (const text of ['one', 'two', 'three']) ann.node.publish(text);
+  ann.save();
+  disk.freeBytes = 0;
+  ann.node.publish('four');
+  ann.save();
+  ann.node.node.drain();
+  ann.node.node.endDrain();
+  expect(describeRemainingMessages(ann.node.node.drainReport as DrainReport)).toMatch(
+    /^stopped with 4 messages .* has 3 of them on disk .* the rest \(1\) are lost/,
+  );
+});
 
 test('a node whose disk fails during shutdown closes cleanly and reports the failure', async () => {
   const data = newDirectory();
