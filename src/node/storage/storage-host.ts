@@ -56,7 +56,7 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly newIncarnation: () => string;
   /** Called at startup with a human-readable reason if saved messages may have been lost. */
   readonly onPossibleDataLoss: (reason: string) => void;
-  /** Called with a human-readable message when damage is found, or cannot be repaired. */
+  /** Called with a human-readable message when damage is found, is repaired, or cannot be repaired. */
   readonly onDamage?: (message: string) => void;
   /** Called with a human-readable message when the disk stalls, and with undefined when the write has completed. */
   readonly onStall?: (message: string | undefined) => void;

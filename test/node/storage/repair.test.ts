@@ -110,6 +110,7 @@ describe('a node with a damaged log', () => {
     expect(read(star.ann.node)).toEqual(TEXTS);
     expect([star.ann.failures, star.ann.storage.incarnation]).toEqual([[], incarnation]);
     expect(star.ann.damage[0]).toMatch(/segment is damaged at byte/);
+    expect(star.ann.damage.at(-1)).toMatch(/^restored \d+ damaged messages?$/);
     expect(read(new Star(disk.afterPowerLoss()).ann.node)).toEqual(TEXTS);
   });
 

@@ -289,8 +289,13 @@ test('a node recovers messages lost to log damage from its neighbors, including 
   }
   await compactLog(join(directory, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
 
-  const restarted = await start({ settings, peers: [bob.info.gossipAddress] });
-  await expect.poll(() => restarted.storage?.damagedRecords, { timeout: 10_000 }).toEqual({ found: 6, unrepaired: 0 });
+  const reports: string[] = [];
+  const onDiagnostic = (_: string, message: string) => void reports.push(message);
+  const restarted = await start({ settings, peers: [bob.info.gossipAddress], onDiagnostic });
+  expect(reports.filter((report) => report.includes('trying to restore'))).toEqual([
+    'trying to restore 6 messages from other nodes after an earlier --skip-damaged',
+  ]);
+  await expect.poll(() => restarted.storage?.damagedRecords, { timeout: 10_000 }).toEqual({ found: 0, unrepaired: 0 });
   expect(await listTexts(restarted)).toEqual(before);
   await publish(restarted, 'new');
   await waitForMessages(bob, 17);

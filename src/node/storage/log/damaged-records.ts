@@ -13,6 +13,7 @@ import type { NodeStorageOptions, StorageHost } from '../storage-host.js';
 import type { StoredSegment } from './index-file.js';
 import type { LogDisk } from './log-disk.js';
 import { wakeAll } from './read-cache.js';
+import type { DamagedRange } from './read-log.js';
 import { RepairFile } from './repair-file.js';
 import { repairName, segmentName } from './segment.js';
 import type { IndexRow } from './segment-index.js';
@@ -20,6 +21,8 @@ import type { IndexRow } from './segment-index.js';
 /** Maximum size of the copies that wait for the disk. Further copies are requested again later. */
 const MAX_UNSAVED_BYTES = 4_194_304;
 const SAVE_RETRY_MS = 1_000;
+/** Period whose repairs are combined into one report. */
+const REPORT_DELAY_MS = 1_000;
 
 interface DamagedRecord {
   readonly segment: StoredSegment;
@@ -43,6 +46,9 @@ export class DamagedRecords implements RepairableRecords {
   private removable: RepairFile[] = [];
   private unsavedBytes = 0;
   private isSaving = false;
+  /** Number of records that have been restored since the last report. */
+  private restoredCount = 0;
+  private cancelReport: (() => void) | undefined;
   private cancelUpdate: (() => void) | undefined;
   private cancelRetry: (() => void) | undefined;
   private onClosed: (() => void) | undefined;
@@ -67,22 +73,29 @@ export class DamagedRecords implements RepairableRecords {
     return file !== undefined && (file.saved.has(position) || file.unsaved.has(position));
   }
 
+  /** Adds what recovery has found. Call this method before `attach`. Placeholders do not count as new damage. */
+  addFromRecovery(segments: readonly StoredSegment[], ranges: readonly DamagedRange[]): void {
+    let placeholders = 0;
+    for (const { number, from, rows, isPlaceholder } of ranges) {
+      const segment = segments.find((each) => each.number === number) as StoredSegment;
+      if (isPlaceholder) placeholders += this.markMissing(segment, rows).length;
+      else this.add(segment, from, rows);
+    }
+    if (placeholders > 0)
+      this.options.onDamage?.(
+        `trying to restore ${formatCount(placeholders, 'message')} from other nodes after an earlier --skip-damaged`,
+      );
+  }
+
   /** Reports damage at a file offset, and starts to repair the affected entries, which are given by position. */
   add(segment: StoredSegment, offset: number, rows: ReadonlyMap<number, IndexRow>): void {
-    const added = [...rows].filter(([position]) => !this.missing.has(position) && !this.hasCopy(segment, position));
+    const added = this.markMissing(segment, rows);
     if (added.length === 0 && rows.size > 0) return;
-    for (const [position, row] of added) {
-      const record = { segment, position, row, isAbandoned: row.kind !== 'rumor' };
-      this.missing.set(position, record);
-      if (record.isAbandoned) continue;
-      this.rumors.set(row.origin, (this.rumors.get(row.origin) ?? new Map()).set(row.id, record));
-      this.changed.push(record);
-    }
     this.foundCount += Math.max(1, added.length);
     const effect =
       added[0] === undefined
         ? 'no message is affected'
-        : `trying to restore ${formatCount(added.length, 'message')} at offset ${added[0][0] + 1} from other nodes`;
+        : `trying to restore ${formatCount(added.length, 'message')} at offset ${added[0] + 1} from other nodes`;
     this.options.onDamage?.(`${segmentName(segment.number)} is damaged at byte ${offset}; ${effect}; check the disk`);
     this.scheduleUpdate();
   }
@@ -91,7 +104,7 @@ export class DamagedRecords implements RepairableRecords {
   onIntact(position: number): void {
     const record = this.missing.get(position);
     if (record === undefined) return;
-    this.forget(record);
+    this.onRestored(record);
     if (record.row.kind === 'rumor') this.changed.push(record);
   }
 
@@ -112,7 +125,7 @@ export class DamagedRecords implements RepairableRecords {
       requestKey: row.detail || undefined,
     });
     this.unsavedBytes += messageSize(message);
-    this.forget(record);
+    this.onRestored(record);
     return true;
   }
 
@@ -138,11 +151,41 @@ export class DamagedRecords implements RepairableRecords {
 
   /** Saves the copies if the disk allows it, and then calls `onClosed`. */
   close(onClosed: () => void): void {
+    this.reportRestored();
     this.cancelUpdate?.();
     this.cancelRetry?.();
     this.host = this.cancelRetry = undefined;
     this.onClosed = onClosed;
     this.save();
+  }
+
+  /** Starts to repair the entries that are not known to be damaged yet, and returns their positions. */
+  private markMissing(segment: StoredSegment, rows: ReadonlyMap<number, IndexRow>): number[] {
+    const added = [...rows].filter(([position]) => !this.missing.has(position) && !this.hasCopy(segment, position));
+    for (const [position, row] of added) {
+      const record = { segment, position, row, isAbandoned: row.kind !== 'rumor' };
+      this.missing.set(position, record);
+      if (record.isAbandoned) continue;
+      this.rumors.set(row.origin, (this.rumors.get(row.origin) ?? new Map()).set(row.id, record));
+      this.changed.push(record);
+    }
+    return added.map(([position]) => position);
+  }
+
+  private onRestored(record: DamagedRecord): void {
+    this.forget(record);
+    this.restoredCount++;
+    if (this.host !== undefined)
+      this.cancelReport ??= this.options.clock.after(REPORT_DELAY_MS, () => this.reportRestored());
+  }
+
+  private reportRestored(): void {
+    this.cancelReport?.();
+    this.cancelReport = undefined;
+    if (this.restoredCount === 0) return;
+    const rest = this.missing.size === 0 ? '' : ` (${this.missing.size} still missing)`;
+    this.options.onDamage?.(`restored ${formatCount(this.restoredCount, 'damaged message')}${rest}`);
+    this.restoredCount = 0;
   }
 
   private forget({ position, row }: DamagedRecord): void {

@@ -81,8 +81,7 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
     this.deleted = loadDeletedKeys(store, this.start);
     const { segments } = this.catalog;
     this.damage = new DamagedRecords(disk, segments, options);
-    for (const { number, from, rows } of store.damage.splice(0))
-      this.damage.add(segments.find((each) => each.number === number) as StoredSegment, from, rows);
+    this.damage.addFromRecovery(segments, store.damage.splice(0));
     store.onRemoved = (segment) => this.onRemoved(segment);
     store.indexWriter.onFinished = (segment) => {
       if (this.catalog.segments.includes(segment))

@@ -53,6 +53,8 @@ export interface DamagedRange {
   readonly to: number;
   /** The entries in the range, by position. */
   readonly rows: ReadonlyMap<number, IndexRow>;
+  /** Whether the bytes are an intact placeholder, which compaction has written in place of a damaged message. */
+  readonly isPlaceholder?: boolean;
 }
 
 /** Summary of one segment file of the log. */
@@ -306,7 +308,8 @@ class LogRecovery {
     const { number, recordAt: from, at: to } = segment;
     const row = toIndexRow(record, from, to - from);
     summary.add(record, row, record.receivedFrom);
-    if (record.isPlaceholder) this.damage.push({ number, from, to, rows: new Map([[position, row]]) });
+    if (record.isPlaceholder)
+      this.damage.push({ number, from, to, rows: new Map([[position, row]]), isPlaceholder: true });
   }
 
   /**
