@@ -20,7 +20,8 @@ import type { LogDisk, LogProgress } from './log/log-disk.js';
 import { hasLimit, type LogStore } from './log/log-store.js';
 import { type MetadataRecord, summarizeStored, withAcceptance } from './log/records.js';
 import type { PeerStore } from './peer-store.js';
-import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-host.js';
+import type { StorageClock } from './storage-clock.js';
+import type { NodeStorageOptions, StorageHost } from './storage-host.js';
 
 /** Interval between syncs in the sync mode `interval`. A power failure can lose the writes of this period. */
 const SYNC_INTERVAL_MS = 100;

@@ -5,6 +5,7 @@ import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import type { MemoryLimits } from '../../core/protocol/memory-limits.js';
 import type { LogStoreOptions } from './log/log-store.js';
+import type { StorageClock } from './storage-clock.js';
 
 /** The operations that `NodeStorage` calls on the host of its node. */
 export interface StorageHost {
@@ -25,15 +26,6 @@ export interface StorageHost {
   onSaved(): void;
   /** Called when the disk has failed. The node must stop because it can no longer persist messages. */
   onFailure(error: PeersterError): void;
-}
-
-export interface StorageClock {
-  /** Converts a time on the node's clock to milliseconds since the Unix epoch. `fromWall` is the inverse. */
-  toWall(at: number): number;
-  fromWall(wall: number): number;
-  now(): number;
-  /** Schedules a callback to run after `ms` milliseconds. Returns a function that cancels the timer. */
-  after(ms: number, act: () => void): () => void;
 }
 
 export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'retention' | 'random'> {

@@ -4,7 +4,7 @@
 // and loads pause while such items fill half of the cache. Every reader therefore makes progress, however many wait.
 
 import { isTemporaryError } from '../disk-full.js';
-import type { StorageClock } from '../storage-host.js';
+import type { StorageClock } from '../storage-clock.js';
 import type { ReadableFile } from './log-disk.js';
 
 /** Node.js has four threads for file operations, and writes must not wait for reads. */

@@ -14,7 +14,7 @@ import type { OpenedLog } from '../../../core/rumors/log.js';
 import type { DiskCallback, LogDisk, LogFile } from '../../../node/storage/log/log-disk.js';
 import type { NodeStorage } from '../../../node/storage/node-storage.js';
 import { openNodeStorage } from '../../../node/storage/open-node-storage.js';
-import type { StorageClock } from '../../../node/storage/storage-host.js';
+import type { StorageClock } from '../../../node/storage/storage-clock.js';
 import type { DiskBehavior } from '../../scenario/disk-behavior.js';
 import { VirtualIndexFiles } from './virtual-index-files.js';
 
