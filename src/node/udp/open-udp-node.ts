@@ -364,15 +364,13 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
             directory,
           },
         ),
+      // The end of a disk problem has the same level as its start, so that every log that shows one shows both.
       onDamage: (message) => report('warn', message, { directory }),
-      onStall: (message) =>
-        report(message === undefined ? 'info' : 'warn', message ?? 'the disk is responding again', { directory }),
+      onStall: (message) => report('warn', message ?? 'the disk is responding again', { directory }),
       onFull: (error) =>
-        report(
-          error === undefined ? 'info' : 'warn',
-          error?.message ?? 'disk space is available again, and all pending writes are stored',
-          { directory },
-        ),
+        report('warn', error?.message ?? 'disk space is available again, and all pending writes are stored', {
+          directory,
+        }),
     });
     await storage.opened();
     return { storedFiles, storage, logDisk };

@@ -16,7 +16,7 @@ test('a node with a full disk keeps serving reads and receiving rumors, and resu
   const options = {
     settings,
     directories: { data: newDirectory() },
-    onDiagnostic: (_: string, message: string) => void reports.push(message),
+    onDiagnostic: (level: string, message: string) => void reports.push(`${level}: ${message}`),
   };
   const { client: ann, control: annControl } = await startTestServer(
     await startUdpNode('Ann', { ...options, peers: [control.info.gossipAddress] }),
@@ -50,7 +50,7 @@ test('a node with a full disk keeps serving reads and receiving rumors, and resu
     ['one', 'from Bob', 'two'],
   ]);
   expect(reports).toEqual([
-    expect.stringMatching(/^cannot write the log because the disk is full/),
-    'disk space is available again, and all pending writes are stored',
+    expect.stringMatching(/^warn: cannot write the log because the disk is full/),
+    'warn: disk space is available again, and all pending writes are stored',
   ]);
 });
