@@ -45,6 +45,8 @@ export interface Dial extends DialPlan {
   offset: number;
   /** The stamp of the listener's latest challenge, or undefined if none has arrived. */
   challenge: number | undefined;
+  /** The stamp of the first request, or undefined if none has been sent. */
+  requestStamp: number | undefined;
   expiresAt: number;
   sendAt: number;
   retryInterval: number;
@@ -96,6 +98,7 @@ export class Dialer {
       peer,
       offset: previous?.offset ?? this.stamps.offsetFor(peer),
       challenge: previous?.challenge,
+      requestStamp: undefined,
       expiresAt: now + this.timeout,
       sendAt: now,
       retryInterval: plan.isUrgent ? MIN_RETRY_INTERVAL_MS : this.timeout / 2,
@@ -109,6 +112,9 @@ export class Dialer {
   match({ type, echo }: Handshake, from: Peer): Dial | undefined {
     const isEchoed = ({ offset }: Dial): boolean => this.stamps.ageOf(echo, offset) <= this.timeout;
     const dial = this.dials.get(from);
+    // A late redirect for an earlier handshake must not end the handshake that insists on a link to the same member.
+    if (type === HandshakeType.redirect && (dial?.requestStamp === undefined || echo < dial.requestStamp))
+      return undefined;
     if (dial !== undefined && isEchoed(dial)) return dial;
     if (type !== HandshakeType.challenge && type !== HandshakeType.disabled) return undefined;
     return [...this.dials.values()].find((each) => each.challenge === undefined && isEchoed(each));
@@ -163,6 +169,7 @@ export class Dialer {
   private send(dial: Dial): void {
     const { challenge, flags, retryInterval } = dial;
     const stamp = dial.offset + this.stamps.tick;
+    if (challenge !== undefined) dial.requestStamp ??= stamp;
     const recipientAddress = (flags & HandshakeFlag.probe) === 0 ? '' : dial.contact.address;
     const packet =
       challenge === undefined
