@@ -5,6 +5,7 @@ import { DurabilityGate } from '../../src/core/node/durability-gate.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   fingerprintPacket,
+  historyPacket,
   type Packet,
   privateMessage,
   routeRumor,
@@ -264,10 +265,21 @@ describe('DurabilityGate', () => {
     log.append(rumorEntry('Me', 4, 'x'));
     gate.onAppended(rumorEntry('Me', 4, 'x'));
     log.full = FULL;
-    for (const packet of [...OWN, vector('Ann', 2, 'Me', 5)]) gate.send(packet, peer(1));
-    expect(sent).toEqual([vector('Ann', 2, 'Me', 2), vector('Ann', 2, 'Me', 4)]);
+    for (const packet of [...OWN, rumor('Me', 4, 'x'), vector('Ann', 2, 'Me', 5)]) gate.send(packet, peer(1));
+    expect(sent).toEqual([rumor('Me', 1, 'x'), vector('Ann', 2, 'Me', 2), vector('Ann', 2, 'Me', 4)]);
     log.sync();
-    expect(sent).toHaveLength(2);
+    expect(sent).toHaveLength(3);
+  });
+
+  test('offers the synced history without waiting for the disk', () => {
+    const offer = (nextId: number): Packet =>
+      historyPacket('offer', [{ origin: 'Me', firstId: 2, nextId, publishedAt: undefined }], 0);
+    const log = new FakeDurableLog();
+    const { gate, sent } = openGate(log);
+    log.append(rumorEntry('Me', 4, 'x'));
+    gate.onAppended(rumorEntry('Me', 4, 'x'));
+    gate.send(offer(5), peer(1));
+    expect(sent).toEqual([offer(4)]);
   });
 
   test('DurabilityGate delays a packet only until the messages logged before that packet are synced', () => {

@@ -4,11 +4,23 @@
 // could reuse the ID after a crash. Rumors from other origins are forwarded immediately.
 //
 // If the disk is full or has stalled, the delay could last for hours. Statuses are then sent without the IDs that are
-// not durable, and all other affected packets are dropped like lost datagrams. Anti-entropy delivers the rumors later.
+// not durable, durable rumors pass, and all other affected packets are dropped like lost datagrams. Anti-entropy
+// delivers the remaining rumors later.
+//
+// History messages never wait, and leave out the IDs that are not durable. A peer whose query went unanswered would
+// skip messages that this node retains.
 
 import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
-import { isStatusPacket, type Packet, type Status, statusOf, withoutIntroduction } from '../protocol/packet.js';
+import {
+  type HistoryMessage,
+  isRumor,
+  isStatusPacket,
+  type Packet,
+  type Status,
+  statusOf,
+  withoutIntroduction,
+} from '../protocol/packet.js';
 import type { AppendListener, DurableLog } from '../rumors/log.js';
 import { type DurableEntry, summarize } from '../rumors/log-entry.js';
 
@@ -35,12 +47,15 @@ export class DurabilityGate implements AppendListener {
     if (entry.receivedFrom !== undefined) return;
     const { id } = summarize(entry);
     if (id > 0) this.firstUnsyncedId = Math.min(this.firstUnsyncedId, id);
-    this.delayUntilDurable();
+    this.delayUntilDurable(id);
   }
 
   send(packet: Packet, to: Peer): void {
     if (this.delayed === undefined || !revealsOwnData(packet, this.origin)) this.outbox.send(packet, to);
+    else if (packet.kind === 'history')
+      this.outbox.send({ ...packet, history: this.limitToSynced(packet.history) }, to);
     else if (this.log.full === undefined && !this.log.isStalled) this.delayed.push({ packet, to });
+    else if (isRumor(packet) && packet.id < this.firstUnsyncedId) this.outbox.send(packet, to);
     else if (isStatusPacket(packet)) {
       const content = withoutIntroduction(packet);
       if (content.kind === 'fingerprints' || content.kind === 'history') return;
@@ -50,6 +65,14 @@ export class DurabilityGate implements AppendListener {
     }
   }
 
+  private limitToSynced(history: HistoryMessage): HistoryMessage {
+    const limit = (id: number): number => Math.min(id, this.firstUnsyncedId);
+    const ranges = history.ranges.map((range) =>
+      range.origin === this.origin ? { ...range, firstId: limit(range.firstId), nextId: limit(range.nextId) } : range,
+    );
+    return { ...history, ranges };
+  }
+
   private withoutUnsynced(status: Status): Status {
     const want = status.want.map((each) =>
       each.identifier === this.origin ? { ...each, nextId: Math.min(each.nextId, this.firstUnsyncedId) } : each,
@@ -57,14 +80,14 @@ export class DurabilityGate implements AppendListener {
     return { ...status, want };
   }
 
-  private delayUntilDurable(): void {
+  private delayUntilDurable(id: number): void {
     const delayed: DelayedPacket[] = [];
     this.delayed = delayed;
     this.log.whenPersisted(() => {
       if (this.delayed === delayed) {
         this.delayed = undefined;
         this.firstUnsyncedId = Number.POSITIVE_INFINITY;
-      }
+      } else this.firstUnsyncedId = Math.max(this.firstUnsyncedId, id + 1);
       for (const { packet, to } of delayed) this.outbox.send(packet, to);
     });
   }
