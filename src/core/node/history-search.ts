@@ -19,8 +19,8 @@ import type { Timer } from '../protocol/timers.js';
 export interface OriginSearch {
   /** The query, whose `firstId` is the missing ID. */
   readonly request: HistoryRange;
-  /** The epochs of the members that have reported a start but have not supplied the rumors. */
-  readonly excluded: Set<string>;
+  /** For the epoch of each member that has not supplied what it offered, the highest start that is now ignored. */
+  readonly excluded: Map<string, number>;
   /** Whether the members have been asked again because their answers were old. */
   wasRefreshed: boolean;
   /** Time at which a member had the missing ID, or all members had answered or timed out, in monotonic milliseconds. */
@@ -77,7 +77,7 @@ export class HistorySearch implements Timer {
   ) {}
 
   start(request: HistoryRange): OriginSearch {
-    return this.enqueue({ request, excluded: new Set(), wasRefreshed: false, ...createResult() });
+    return this.enqueue({ request, excluded: new Map(), wasRefreshed: false, ...createResult() });
   }
 
   /**
@@ -109,7 +109,8 @@ export class HistorySearch implements Timer {
     }
     const { epoch } = best.member;
     if (hasAnswered(best) || now >= (search.linkDeadline ?? Number.POSITIVE_INFINITY)) {
-      search.excluded.add(epoch);
+      // A member that has lost the missing ID since its offer may still have the lowest start.
+      search.excluded.set(epoch, hasAnswered(best) ? request.firstId : Number.POSITIVE_INFINITY);
       this.enqueue(Object.assign(search, createResult()));
       return false;
     }
@@ -130,9 +131,9 @@ export class HistorySearch implements Timer {
       const { origin, firstId, nextId } = range;
       const search = sweep.searches.get(origin);
       if (search !== undefined && !describes(range, search.request.firstId)) continue;
-      if (!origins.delete(origin) || search === undefined || search.excluded.has(member.epoch)) continue;
+      if (!origins.delete(origin) || search === undefined) continue;
       const missingId = search.request.firstId;
-      if (nextId <= missingId) continue;
+      if (nextId <= missingId || firstId <= (search.excluded.get(member.epoch) ?? 0)) continue;
       search.candidates = [...search.candidates, { member, firstId }]
         .sort((a, b) => a.firstId - b.firstId)
         .slice(0, MAX_CANDIDATES);
