@@ -297,7 +297,7 @@ export class Node {
    */
   checkStartup(areSeedsKnown: () => boolean): void {
     if (this.membership !== undefined)
-      this.startupCheck ??= new StartupCheck(this.parts, this.membership, this.broadcast.join, areSeedsKnown);
+      this.startupCheck ??= new StartupCheck(this.parts, this.membership, this.broadcast, areSeedsKnown);
   }
 
   /** The condition that a starting member is waiting for. Without `checkStartup`, a member waits only for a seed. */

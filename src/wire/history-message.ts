@@ -10,7 +10,16 @@ import {
 } from './protobuf.js';
 
 /** The kinds of History messages, indexed by their number on the wire. */
-export const HISTORY_KINDS: readonly HistoryMessage['kind'][] = ['offer', 'query', 'fetch', 'start', 'list', 'decline'];
+export const HISTORY_KINDS: readonly HistoryMessage['kind'][] = [
+  'offer',
+  'query',
+  'fetch',
+  'start',
+  'list',
+  'decline',
+  'scan',
+  'tombstones',
+];
 
 const KIND = 0x08;
 const RANGES = 0x12;

@@ -55,6 +55,8 @@ export function sendableRange({ mode, peers }: NodeComponents, origin: Origin, w
 
 /** Returns the IDs of an origin that this node can send to a peer that wants the rumors from `wantedId` on. */
 export function describeHistory(parts: NodeComponents, name: string, wantedId: number, peer: Peer): HistoryRange {
+  const tombstone = parts.rumors.describeTombstone(name);
+  if (tombstone !== undefined) return tombstone;
   const origin = parts.rumors.find(name);
   const { from, to } = origin === undefined ? { from: 1, to: 1 } : sendableRange(parts, origin, wantedId, peer);
   const publishedAt = origin && parts.mode.publishedAtOf?.(origin);

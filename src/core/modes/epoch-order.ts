@@ -40,6 +40,7 @@ interface HeldMessage {
 /** The parts of `Broadcast` that `EpochOrder` uses. */
 export interface EpochOrderHost {
   readonly receiver: { handle(run: RumorRun, from: Peer): void; ignore(rumor: Rumor, from: Peer): void };
+  readonly isScanningTombstones: boolean;
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
 
@@ -130,6 +131,8 @@ export class EpochOrder implements Timer {
     const nextId = this.nextIdOf(message.previous);
     if (nextId !== message.nextId || isCatchingUp) Object.assign(message, { nextId, polls: 0, offeredAtPoll: 0 });
     else if (message.isPollAnswered) message.polls++;
+    // A distant member may retain an epoch that the neighbors have removed.
+    if (this.host.isScanningTombstones) message.offeredAtPoll = message.polls;
     message.isPollAnswered = false;
     return message.polls - message.offeredAtPoll >= MAX_POLLS_WITHOUT_OFFER || message.polls >= MAX_POLLS;
   }

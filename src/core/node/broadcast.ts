@@ -38,6 +38,7 @@ import { HoleRepair } from './hole-repair.js';
 import { Join } from './join.js';
 import { RumorReceiver } from './rumor-receiver.js';
 import { challengeIfUnvalidated, respondToStatus } from './status-responder.js';
+import { TombstoneScanner } from './tombstone-scanner.js';
 
 /** Rumors, acknowledgments and anti-entropy at one node. Only `Node` should call the methods that change state. */
 export class Broadcast {
@@ -53,6 +54,8 @@ export class Broadcast {
   catchUps: readonly CatchUp[] | undefined;
   /** Exists once the log has had a hole to repair. The field is only declared, so that it takes no space. */
   declare holeRepair?: HoleRepair;
+  /** Exists from the first scan on. The field is only declared, so that it takes no space. */
+  declare tombstoneScanner?: TombstoneScanner;
   private ownBacklog: Backlog | undefined;
   private historyTracker: History | undefined;
   private rumorReceiver: RumorReceiver | undefined;
@@ -196,11 +199,27 @@ export class Broadcast {
   private updateDeclines(packet: StatusContent, from: Peer): void {
     const { scope, want } = statusOf(packet);
     const token = packet.kind === 'fingerprints' ? packet.fingerprints.declineToken : undefined;
-    if (token) this.delivery.openDeclined(from)?.setToken(from, token);
+    if (token) this.onDeclineToken(token, from);
     // The peer has removed nothing, so it may have replaced the node that declined origins at this address.
     else if (packet.kind === 'fingerprints' || (scope.kind === 'all' && want.length === 0))
       this.declined?.removePeer(from);
     else if (scope.kind === 'range' && this.parts.rumors.hasRemovedOrigins) this.history.declineRemoved(want, from);
+  }
+
+  private onDeclineToken(token: number, from: Peer): void {
+    this.delivery.openDeclined(from)?.setToken(from, token);
+    this.scanTombstones(from, token);
+  }
+
+  /** See `TombstoneScanner.start`. Does nothing unless the node wants the full history. */
+  scanTombstones(from: Peer, token?: number): void {
+    if (this.parts.settings.joinHistory < LIMITS.maxRumorId || !this.history.isTrusted(from)) return;
+    (this.tombstoneScanner ??= new TombstoneScanner(this.parts, this.history)).start(from, token);
+  }
+
+  /** Whether the node may yet fetch origins that its neighbors have removed. */
+  get isScanningTombstones(): boolean {
+    return this.tombstoneScanner?.isScanning === true;
   }
 
   /** Releases the rumors that were waiting, and sends the batched acknowledgments. */
@@ -267,6 +286,7 @@ export class Broadcast {
     if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
     this.progressTracker?.removePeer(peer);
     this.replicaTracker?.removePeer(peer);
+    this.tombstoneScanner?.removePeer(peer);
     this.dissemination?.onPeerRemoved?.(peer, neighbor);
   }
 

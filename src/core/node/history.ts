@@ -37,6 +37,7 @@ import {
   type HistoryMessage,
   type HistoryRange,
   historyPacket,
+  MAX_HISTORY_RANGES,
   type Rumor,
   type Want,
   want,
@@ -50,6 +51,7 @@ import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { HistorySearch, type OriginSearch } from './history-search.js';
 import type { HoleRepair } from './hole-repair.js';
 import { JoinOrder } from './join-order.js';
+import type { TombstoneScanner } from './tombstone-scanner.js';
 
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
 interface Wait {
@@ -98,6 +100,8 @@ export class History implements Timer {
 
   receive({ kind, ranges, after, age }: HistoryMessage, from: Peer): void {
     if (kind === 'list') this.onList(after, age, from);
+    else if (kind === 'scan') this.onScan(after, from);
+    else if (kind === 'tombstones') this.node.tombstoneScanner?.onPage(ranges, after, from);
     else if (kind === 'query') this.onQuery(ranges, from);
     else if (kind === 'fetch') for (const range of ranges) this.onFetch(range, from);
     else if (kind === 'decline') for (const range of ranges) this.onDecline(range, from);
@@ -215,6 +219,20 @@ export class History implements Timer {
   }
 
   // Origins that one of two neighbors has removed (T10).
+
+  private onScan(after: string, from: Peer): void {
+    const { context, peers, rumors, vector } = this.parts;
+    if (peers.isUnvalidated(from)) return;
+    const ranges = rumors.listTombstones(after, MAX_HISTORY_RANGES);
+    context.outbox.send(historyPacket('tombstones', ranges, vector.capabilities, after), from);
+  }
+
+  /** Treats a neighbor's tombstones as offers. Returns whether there is room for the waits of another page. */
+  recover(tombstones: readonly HistoryRange[], from: Peer): boolean {
+    for (const range of tombstones) this.onAnswer(range, from, false);
+    // Half of the waits stay available to the origins that are still publishing.
+    return this.waits.size < LIMITS.historyWaits / 2;
+  }
 
   private onDecline({ origin: name, nextId }: HistoryRange, from: Peer): void {
     const origin = this.parts.rumors.find(name);
@@ -487,6 +505,7 @@ export class History implements Timer {
 interface HistoryHost {
   readonly delivery: Delivery;
   readonly holeRepair?: HoleRepair;
+  readonly tombstoneScanner?: TombstoneScanner;
   readonly membership: Membership | undefined;
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }

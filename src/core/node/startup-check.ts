@@ -3,7 +3,8 @@
 //
 // The check passes when the node is the only seed, or when it has joined another member and has the rumors that its
 // neighbors had when it first read their version vectors. Later rumors do not count, so continuous publishing cannot
-// keep the check from passing. Rumors that the node declines or skips count as fetched.
+// keep the check from passing. Rumors that the node declines or skips count as fetched. The check also waits for the
+// origins that the neighbors have removed, because the next node to stop may have the only copy.
 //
 // Invariant: a check that has passed never fails again. Otherwise, the failure of other members would take the
 // remaining members out of service.
@@ -36,6 +37,13 @@ interface Source {
   requestedAt: number;
 }
 
+/** The parts of `Broadcast` that `StartupCheck` uses. */
+interface StartupHost {
+  readonly join: Join | undefined;
+  readonly isScanningTombstones: boolean;
+  scanTombstones(from: Peer): void;
+}
+
 /** The check that a member has joined its cluster and has caught up. */
 export class StartupCheck implements Timer {
   /** The reason why the check has not passed yet, or undefined if it has passed. */
@@ -48,7 +56,7 @@ export class StartupCheck implements Timer {
   constructor(
     private readonly parts: NodeComponents,
     private readonly membership: Membership,
-    private readonly join: Join | undefined,
+    private readonly broadcast: StartupHost,
     private readonly areSeedsKnown: () => boolean,
   ) {
     this.changedAt = parts.context.now;
@@ -104,9 +112,9 @@ export class StartupCheck implements Timer {
     const pending = [...this.sources.values()].filter(({ isListed, targets }) => !isListed || targets.size > 0);
     // A broken neighbor is ignored if the node has caught up with another neighbor.
     const areAllStalled = pending.every(({ progressedAt }) => now - progressedAt >= STALL_TIMEOUT_MS);
-    if (areAllStalled && pending.length < this.sources.size)
+    if (areAllStalled && pending.length < this.sources.size && !this.broadcast.isScanningTombstones)
       return isEarly && !isConnected ? { kind: 'neighbors' } : undefined;
-    const missingCount = Math.max(...pending.map((source) => source.missingCount));
+    const missingCount = Math.max(0, ...pending.map((source) => source.missingCount));
     return missingCount > 0 ? { kind: 'history', missingCount } : { kind: 'vector' };
   }
 
@@ -117,6 +125,8 @@ export class StartupCheck implements Timer {
     for (const peer of this.sources.keys()) if (!peers.isLinked(peer)) this.sources.delete(peer);
     for (const { peer } of peers.neighbors) {
       if (!peers.isLinked(peer)) continue;
+      // The fingerprint that would start the scan may have been lost.
+      if (!this.sources.has(peer)) this.broadcast.scanTombstones(peer);
       const source = this.sources.get(peer) ?? createSource(now);
       this.sources.set(peer, source);
       this.recordProgress(source, peer, now);
@@ -148,7 +158,7 @@ export class StartupCheck implements Timer {
 
   private requestPage(source: Source, after: string, peer: Peer): void {
     // `Join` needs an earlier state of the vector, and would mistake the reply for its own.
-    if (this.join?.isDone === false) return;
+    if (this.broadcast.join?.isDone === false) return;
     const { context, peers, vector } = this.parts;
     source.requestedAt = context.now;
     if (peers.hasCapability(peer, Capability.history))

@@ -143,9 +143,10 @@ export interface HistoryMessage {
   /**
    * An `offer` answers a `query` or a Status, and a `start` answers a `fetch`. A `list` asks for the version vector
    * entries whose names follow `after`, as they were `age` milliseconds ago. A `decline` states that the sender has
-   * removed the origins and wants none of their rumors below `nextId`.
+   * removed the origins and wants none of their rumors below `nextId`. A `scan` asks for the `tombstones` whose names
+   * follow `after`.
    */
-  readonly kind: 'offer' | 'query' | 'fetch' | 'start' | 'list' | 'decline';
+  readonly kind: 'offer' | 'query' | 'fetch' | 'start' | 'list' | 'decline' | 'scan' | 'tombstones';
   readonly ranges: readonly HistoryRange[];
   readonly after: string;
   readonly age: number;

@@ -21,6 +21,7 @@ import { LIMITS } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import {
   type ClusterFields,
+  type HistoryRange,
   type IdRange,
   isSameRumor,
   type MessageRumor,
@@ -242,6 +243,24 @@ export class RumorStore {
   /** Returns whether the rumors of an unknown origin below `nextId` were all accepted earlier or have been refused. */
   declines(name: string, nextId: number): boolean {
     return nextId <= (this.tombstones?.declinedEnd(name) ?? 1);
+  }
+
+  /** Returns the empty history of a removed origin that has ended, or undefined for any other origin. */
+  describeTombstone(name: string): HistoryRange | undefined {
+    const { nextId = 1, publishedAt } = this.tombstones?.find(name) ?? {};
+    if (nextId === 1 || publishedAt === undefined || !this.policy.hasEnded?.(name, publishedAt)) return undefined;
+    return { origin: name, firstId: nextId, nextId, publishedAt };
+  }
+
+  /** Returns the first `count` results of `describeTombstone` for the names that follow `after`. */
+  listTombstones(after: string, count: number): readonly HistoryRange[] {
+    const ranges: HistoryRange[] = [];
+    for (const name of this.tombstones?.namesAfter(after) ?? []) {
+      const range = this.describeTombstone(name);
+      if (range !== undefined) ranges.push(range);
+      if (ranges.length === count) break;
+    }
+    return ranges;
   }
 
   /** Whether an origin that is absent from the version vector may be one that this node does not want. */

@@ -26,9 +26,21 @@ export class Tombstones {
   /** The next IDs of the offers that were refused because of the horizon. The node does not wait for these rumors. */
   private readonly refused = new Map<string, number>();
   private readonly byName = new Map<string, Tombstone>();
+  /** The sorted names. The cache may still contain the names of deleted tombstones. */
+  private sortedNames: readonly string[] | undefined;
 
   /** @param capacity Maximum number of tombstones, not counting those of origins that have messages in the log. */
   constructor(private readonly capacity: number) {}
+
+  find(name: string): Tombstone | undefined {
+    return this.byName.get(name);
+  }
+
+  /** Yields the names that follow `after`, in UTF-16 code unit order. */
+  *namesAfter(after: string): Generator<string> {
+    this.sortedNames ??= [...this.byName.keys()].sort();
+    for (const name of this.sortedNames) if (name > after && this.byName.has(name)) yield name;
+  }
 
   nextIdOf(name: string): number | undefined {
     return this.byName.get(name)?.nextId;
@@ -45,6 +57,7 @@ export class Tombstones {
 
   add(name: string, tombstone: Tombstone): void {
     this.byName.set(name, tombstone);
+    this.sortedNames = undefined;
   }
 
   delete(name: string): void {

@@ -503,6 +503,8 @@ export interface History {
    * - 3 (start): an offer that answers a fetch.
    * - 4 (list): asks for a Status with the version vector entries whose names follow `after`.
    * - 5 (decline): states that the sender has removed the origins and wants none of their rumors below `next_id`.
+   * - 6 (scan): asks for the tombstones of the ended origins whose names follow `after`.
+   * - 7 (tombstones): answers a scan and repeats its `after`. A page with fewer than 32 ranges is the last page.
    */
   kind?:
     | number
