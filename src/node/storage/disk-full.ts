@@ -12,7 +12,7 @@ export function isDiskFullError(error: unknown): boolean {
 }
 
 /** Returns whether an error means that the process or the system has run out of file descriptors. */
-export function isOutOfDescriptorsError(error: unknown): boolean {
+function isOutOfDescriptorsError(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
   return code === 'EMFILE' || code === 'ENFILE';
 }
