@@ -285,6 +285,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   restorePeer(node: number, other: number): Promise<void> {
     return this.command([node, other], async () => {
       const { unlisted } = this.slotOf(node);
+      await this.refreshUnlisted(node);
       if (!unlisted.has(other)) return;
       await this.addPeer(node, other);
       unlisted.delete(other);
