@@ -97,6 +97,7 @@ describe('file commands', () => {
       'files',
       'log',
       'log.progress',
+      'log.reserve',
     ]);
     expect(readdirSync(directory).sort()).toEqual(['data', 'film', 'got']);
   });
