@@ -67,7 +67,7 @@ export class Selector {
   }
 }
 
-/** What a log remembers about the entries that retention has deleted. */
+/** A summary of the entries that retention has deleted. */
 export class DeletedKeys {
   constructor(
     /** The position below which the deleted entries may have had any key. */

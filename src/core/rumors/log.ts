@@ -406,7 +406,7 @@ export interface RestoredOrigin {
   readonly isRemoved?: boolean | undefined;
 }
 
-/** What the summaries of the segments record about the messages of one origin. */
+/** The state of one origin's messages, restored from the segment summaries. */
 export interface RestoredMessages {
   readonly lastId: number;
   /** The peers that delivered the first and the last message. */

@@ -38,7 +38,7 @@ export class StoredSegment extends SegmentSummary {
   }
 }
 
-/** What recovery needs if the start of a segment is damaged. */
+/** A copy of a segment's header, which recovery uses if the original is damaged. */
 export interface SegmentHead extends Pick<StoredSegment, 'salt' | 'start'> {
   /** The metadata that identifies the log. */
   readonly metadata: readonly (readonly [key: string, value: string])[];

@@ -23,7 +23,7 @@ interface Slot {
 }
 
 export class Applications {
-  /** Whether `update` may have work to do. */
+  /** Whether a node, a feed or an assignment has changed since the last call to `update`. */
   hasChanged = false;
   private readonly slots = new Map<number, Slot>();
   /** The patterns that select nodes that are added later. The first match applies. */
