@@ -192,7 +192,6 @@ test.concurrent('the TypeScript scripts in the documentation run as plain ES mod
   const replacements = {
     '127.0.0.1:10000': alice.address,
     '127.0.0.1:10100': network.address,
-    'timeout(5_000)': 'timeout(500)',
     // Use three nodes in virtual time, because ten nodes on sockets take 10 s and need an idle machine.
     'nodes: 10': 'nodes: 3',
     "'students/ann'": JSON.stringify(program),
