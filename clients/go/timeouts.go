@@ -51,7 +51,7 @@ const (
 type TimeoutOption struct{ timeout time.Duration }
 
 // WithTimeout limits a wait, in network time. The default is 60 seconds for the waits of a [Network] and 10 seconds for
-// the waits of a [Node]. For a send, it limits the waits for backpressure and for replicas.
+// the waits of a [Node]. For a send, it limits all waits together, including backpressure and replicas.
 //
 // For a watch, it limits the wait for each message. If the timeout expires, the read fails with reason TIMED_OUT, and the
 // watch remains usable. Next measures network time. A loop over All, or any read while the node is down, measures real

@@ -1933,8 +1933,10 @@ type SendMessageRequest struct {
 	// rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
 	// `maxNeighbors` + 1 (8 by default), however large the cluster is.
 	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
-	// wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+	// Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
+	// in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
+	// published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
+	// call waits until its deadline.
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
 	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
@@ -2148,8 +2150,8 @@ type BatchSendMessagesRequest struct {
 	// Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
 	// and its direct peers. If 0 or 1, the call does not wait for peers.
 	MinReplicas uint32 `protobuf:"varint,3,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
-	// wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+	// Optional. The maximum total time for the waits of the call (see `SendMessageRequest.timeout`). If unset, the call
+	// waits until its deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,4,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

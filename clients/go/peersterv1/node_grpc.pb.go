@@ -130,9 +130,9 @@ type NodeServiceClient interface {
 	//     `backlogCount`, `retryAfterSeconds`.
 	//   - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
 	//     when the stop began, the error has the metadata `replicaCount` and `id`.
-	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
-	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-	//     `replicaCount`, `id`.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
+	//     than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
+	//     is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
 	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
 	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
 	// than SendMessage. To send a private message, use SendMessage.
@@ -797,9 +797,9 @@ type NodeServiceServer interface {
 	//     `backlogCount`, `retryAfterSeconds`.
 	//   - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
 	//     when the stop began, the error has the metadata `replicaCount` and `id`.
-	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
-	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-	//     `replicaCount`, `id`.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
+	//     than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
+	//     is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
 	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
 	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
 	// than SendMessage. To send a private message, use SendMessage.

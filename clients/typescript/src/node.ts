@@ -43,7 +43,7 @@ export interface SendOptions extends CallOptions {
   /** Number of nodes, including this node, that must store the rumor before the call returns. Default: 1. */
   readonly minReplicas?: number | undefined;
   /**
-   * Maximum wait while the node's backlog is full, and then for `minReplicas`, in milliseconds. `Infinity` means no
+   * Maximum total wait, for example for backlog space and `minReplicas`, in milliseconds. `Infinity` means no
    * limit. Default: 10,000.
    */
   readonly timeout?: number | undefined;

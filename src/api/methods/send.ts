@@ -24,7 +24,7 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import { awaitRoute } from '../../node/control/await-route.js';
 import { withBackpressure } from '../../node/control/backpressure.js';
-import { awaitChange, type WaitOptions } from '../../node/control/change-notifier.js';
+import { awaitChange, shareTimeout, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { loadEntry } from '../../node/log-reader.js';
 import { formatOrigin, splitOrigin } from '../../text/origin.js';
@@ -78,8 +78,8 @@ export class MessageSender {
 
   /**
    * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, INVALID_STATE,
-   * REQUEST_ID_REUSED, BACKLOG_FULL, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw
-   * TOO_FEW_PEERS, REPLICAS_UNAVAILABLE or TIMED_OUT.
+   * REQUEST_ID_REUSED, BACKLOG_FULL, TIMED_OUT, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also
+   * throw TOO_FEW_PEERS or REPLICAS_UNAVAILABLE.
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { destination, requestId, minReplicas, timeout } = request;
@@ -98,13 +98,13 @@ export class MessageSender {
 
   /** Publishes a request and returns the response for its last message. */
   private submit(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
-    return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call);
+    const wait = shareTimeout(this.context.control.clock, toWaitOptions(request, call));
+    return request.minReplicas > 1 ? this.sendReplicated(request, wait) : this.publishOnce(request, wait);
   }
 
   /** Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored all its messages. */
-  private async sendReplicated(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
+  private async sendReplicated(request: PublishRequest, wait: WaitOptions): Promise<SendMessageResponse> {
     const { minReplicas, requestId, messages } = request;
-    const wait = toWaitOptions(request, call);
     checkMinReplicas(this.context.control, request);
     if (!this.responses.has(requestId)) {
       // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
@@ -113,7 +113,7 @@ export class MessageSender {
       const isReady = (node: Node): boolean => node.areIdsFinal && !lacksNeighbors(node, minReplicas);
       await this.awaitReplicas(undefined, minReplicas, isReady, wait);
     }
-    const response = await this.publishOnce(request, call);
+    const response = await this.publishOnce(request, wait);
     const range = {
       origin: joinOrigin(response.origin, response.epoch ?? ''),
       firstId: response.id - messages.length + 1,
@@ -159,10 +159,9 @@ export class MessageSender {
     throw apiError('TIMED_OUT', buildMessage, metadata);
   }
 
-  private publishOnce(submission: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
+  private publishOnce(submission: PublishRequest, wait: WaitOptions): Promise<SendMessageResponse> {
     const { messages, destination, requestId } = submission;
-    const wait = toWaitOptions(submission, call);
-    if (requestId === '') return this.publish(submission, wait, call.signal);
+    if (requestId === '') return this.publish(submission, wait, wait.signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
     const text = messages.map(contentKey).join('\uD800');
     const hash = fingerprint(destination === '' ? text : `${destination}\0${text}`);
@@ -174,19 +173,37 @@ export class MessageSender {
     );
   }
 
+  /** Waits until the node can assign IDs and has searched for a private message's route. Throws TIMED_OUT. */
+  private async prepare(request: PublishRequest, timeout: number, signal: AbortSignal | undefined): Promise<void> {
+    const { messages, destination } = request;
+    const { control } = this.context;
+    const expired = new AbortController();
+    const ended = signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]);
+    const cancelTimer = control.clock.after(timeout, () => {
+      control.clock.requestPause?.();
+      expired.abort(control.query((node) => notPreparedError(node, destination)));
+    });
+    try {
+      await control.ready(ended);
+      if (destination !== '')
+        await awaitRoute(control, { text: toPrivateText(messages[0] as Content), destination }, ended);
+    } finally {
+      cancelTimer();
+    }
+  }
+
   /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
   private async publish(
     submission: PublishRequest,
     wait: WaitOptions,
-    signal: AbortSignal,
+    signal: AbortSignal | undefined,
     request?: { readonly requestId: string; readonly fingerprint: number },
   ): Promise<SendMessageResponse> {
     const { messages, destination } = submission;
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
-    await control.ready(signal);
-    if (destination !== '')
-      await awaitRoute(control, { text: toPrivateText(messages[0] as Content), destination }, signal);
+    const mayWait = destination !== '' || !control.query((node) => node.isSettled);
+    await (mayWait ? this.prepare(submission, wait.timeout, signal) : control.ready());
     /** Publishes the messages from `index` up to `end`, and returns the log position of the last one. */
     const publishRange = (node: Node, index: number, end: number): number => {
       if (index === 0 && !node.simple) checkRemainingIds(node, messages);
@@ -285,6 +302,15 @@ function withIndex(
   const field = typeof messages[index]?.payload === 'string' ? 'texts' : 'data';
   const error = new PeersterError(code, `${field}[${index}]: ${message}`, { ...metadata, index: String(index) });
   return Object.assign(error, { limitName });
+}
+
+function notPreparedError({ isSettled }: Node, destination: string): PeersterError {
+  const activity =
+    isSettled && destination !== ''
+      ? `searching for a route to "${destination}"`
+      : 'asking its peers which message IDs it has used';
+  const message = `nothing was published because the node was still ${activity}; retry with a longer timeout`;
+  return new PeersterError('TIMED_OUT', message, { replicaCount: '0', id: '0' });
 }
 
 /** Returns the error for the retry of a batch of which only the first `stored` messages survived a crash. */

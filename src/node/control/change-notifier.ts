@@ -112,6 +112,18 @@ export interface WaitOptions {
   readonly armDeadline?: (expire: () => void) => () => void;
 }
 
+/** Starts a timeout that several consecutive waits share. The `timeout` of the result is the time that remains. */
+export function shareTimeout(clock: NodeControl['clock'], wait: WaitOptions): WaitOptions {
+  if (wait.timeout === Number.POSITIVE_INFINITY) return wait;
+  const endsAt = clock.now() + wait.timeout;
+  return {
+    ...wait,
+    get timeout() {
+      return Math.max(0, endsAt - clock.now());
+    },
+  };
+}
+
 /**
  * Waits until the node has every rumor that a version vector covers.
  *

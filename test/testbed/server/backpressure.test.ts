@@ -2,7 +2,8 @@
 
 import { Status } from 'nice-grpc-common';
 import { expect, test } from 'vitest';
-import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { startTestNetwork, type TestServer } from './test-server.js';
 
 const texts = Array.from({ length: 50 }, (_, index) => `message ${index}`);
@@ -69,4 +70,29 @@ test('Shutdown hands over the backlog of an emulated node without membership', a
   await node('n1').shutdown({});
   await node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 51 }], timeout: toDuration(30_000) });
   expect((await node('n2').getNode({})).node?.newestOffset).toBe(51n);
+});
+
+test('the timeout covers the waits for the backlog and for replicas together', async () => {
+  const { node, networks } = await start();
+  const now = async () => fromDuration((await networks.getNetwork({})).network?.time);
+  await networks.crashNodes({ nodes: { names: ['n2', 'n3'] } });
+  await node('n1').batchSendMessages({ texts });
+  const before = await now();
+  await expect(
+    node('n1').sendMessage({ text: 'late', minReplicas: 2, timeout: toDuration(15_000) }),
+  ).rejects.toMatchObject({ extra: [{ reason: 'TIMED_OUT', metadata: { replicaCount: '1' } }] });
+  expect((await now()) - before).toBeCloseTo(15_000, -3);
+});
+
+test.each([
+  ['readiness', '', 'asking its peers'],
+  ['a route', 'nobody', 'searching for a route'],
+])('the timeout ends the wait for %s', async (_, destination, activity) => {
+  const { node, networks } = await start();
+  if (destination === '')
+    await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  await expect(node('n1').sendMessage({ text: 'x', destination, timeout: toDuration(5) })).rejects.toMatchObject({
+    details: expect.stringContaining(activity),
+    extra: [{ reason: 'TIMED_OUT', metadata: { replicaCount: '0' } }],
+  });
 });

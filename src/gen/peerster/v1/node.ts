@@ -1068,8 +1068,10 @@ export interface SendMessageRequest {
    */
   minReplicas: number;
   /**
-   * Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
-   * wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+   * Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
+   * in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
+   * published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
+   * call waits until its deadline.
    */
   timeout:
     | Duration
@@ -1125,8 +1127,8 @@ export interface BatchSendMessagesRequest {
    */
   minReplicas: number;
   /**
-   * Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
-   * wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+   * Optional. The maximum total time for the waits of the call (see `SendMessageRequest.timeout`). If unset, the call
+   * waits until its deadline.
    */
   timeout: Duration | undefined;
 }
@@ -12033,9 +12035,9 @@ export const NodeServiceDefinition = {
      *   `backlogCount`, `retryAfterSeconds`.
      * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
      *   when the stop began, the error has the metadata `replicaCount` and `id`.
-     * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
-     *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-     *   `replicaCount`, `id`.
+     * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
+     *   than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
+     *   is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
      */
     sendMessage: {
       name: "SendMessage",
@@ -12588,9 +12590,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   `backlogCount`, `retryAfterSeconds`.
    * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
    *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
-   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-   *   `replicaCount`, `id`.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
+   *   than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
+   *   is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
    */
   sendMessage(
     request: SendMessageRequest,
@@ -13023,9 +13025,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   `backlogCount`, `retryAfterSeconds`.
    * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
    *   when the stop began, the error has the metadata `replicaCount` and `id`.
-   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
-   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-   *   `replicaCount`, `id`.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
+   *   than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
+   *   is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
    */
   sendMessage(
     request: DeepPartial<SendMessageRequest>,

@@ -250,7 +250,7 @@ class Node:
             destination: Recipient of a private message, as a node or a name.
             request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
-            timeout: Maximum time to wait while the node's backlog is full, and then for ``min_replicas``, in seconds.
+            timeout: Maximum total time to wait, for example for backlog space and ``min_replicas``, in seconds.
 
         Returns:
             The origin and ID of the message.
@@ -297,7 +297,7 @@ class Node:
             topic: Topic of all messages. See ``send``.
             request_id: Idempotency key. A retry with the same ID and messages returns the original result.
             min_replicas: Number of nodes, including this node, that must store all rumors before the call returns.
-            timeout: Maximum time to wait while the node's backlog is full, and then for ``min_replicas``, in seconds.
+            timeout: Maximum total time to wait, for example for backlog space and ``min_replicas``, in seconds.
 
         Returns:
             The origin and the range of IDs. To wait for the whole batch, pass its ``last`` to ``await_message``.

@@ -1097,8 +1097,10 @@ class SendMessageRequest(google.protobuf.message.Message):
     """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
-        wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+        """Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
+        in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
+        published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
+        call waits until its deadline.
         """
 
     def __init__(
@@ -1191,8 +1193,8 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
 
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
-        wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+        """Optional. The maximum total time for the waits of the call (see `SendMessageRequest.timeout`). If unset, the call
+        waits until its deadline.
         """
 
     def __init__(

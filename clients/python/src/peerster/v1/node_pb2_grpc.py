@@ -222,9 +222,9 @@ class NodeServiceServicer(object):
         `backlogCount`, `retryAfterSeconds`.
         - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
         when the stop began, the error has the metadata `replicaCount` and `id`.
-        - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
-        still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
-        `replicaCount`, `id`.
+        - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
+        than `min_replicas` nodes received the message in time. The message was still published unless `replicaCount`
+        is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
