@@ -7,7 +7,7 @@
 export function lowerBound(low: number, high: number, isBelow: (index: number) => boolean): number {
   let [from, to] = [low, high];
   while (from < to) {
-    const middle = (from + to) >>> 1;
+    const middle = from + ((to - from) >>> 1);
     if (isBelow(middle)) from = middle + 1;
     else to = middle;
   }

@@ -567,7 +567,7 @@ export class Node {
 
   /** Returns the origins on which this node stays behind a peer without progress, as of the monotonic time `now`. */
   listStalls(now = this.parts.now): readonly Stall[] {
-    return this.parts.stalls?.list(now) ?? [];
+    return this.broadcast.listStalls(now);
   }
 
   // Notifications from the tables of peers and origins.

@@ -77,11 +77,11 @@ describe('the order of epochs', () => {
     expect(delivered(node)).toEqual(['1.1', 'gap 2-3', '2.1', '1.4']);
   });
 
-  test('a node keeps waiting while it is partitioned or a neighbor offers the previous epoch, but not forever', () => {
+  test('a node keeps waiting while it is partitioned or a neighbor offers the previous epoch', () => {
     const node = member().receive(a, message(2, 1, after(1, 1)));
-    answerPolls(node.wait(600_000), ann(1), 2, 290);
+    answerPolls(node.wait(600_000), ann(1), 2, 900);
     expect(delivered(node)).toEqual([]);
-    answerPolls(node, ann(1), 2, 20);
+    answerPolls(node, ann(1), 1, 10);
     expect(delivered(node)).toEqual(['gap 1-1', '2.1']);
   });
 
@@ -256,18 +256,19 @@ test('the route to a node moves to an epoch that keeps publishing with an earlie
   }
 });
 
-describe('a node that is catching up with another origin', () => {
+describe('a node that is waiting for offered messages', () => {
   const BOB = joinOrigin('Bob', epoch(1));
   const SECONDS = 400;
 
-  /** Runs `round` once a second, and delivers one of Bob's messages, which is either old or new, each time. */
-  function receiveFromBob(node: NodeHarness, isOld: boolean, round: () => void): void {
+  /** Runs `round` once a second, and checks that the node delivers a new message from Bob each time. */
+  function receiveFromBob(node: NodeHarness, round: () => void): void {
     for (let id = 1; id <= SECONDS; id++) {
-      const publishedAt = VIRTUAL_EPOCH_MS + (isOld ? -1_000 : id * 1_000);
+      const publishedAt = VIRTUAL_EPOCH_MS + id * 1_000;
       node.receive(
         b,
         rumorOrRoute(BOB, id, 'bob', { publishedAt, requestId: '', requestIndex: 0, previous: undefined }),
       );
+      expect(node.node.nextId(BOB)).toBe(id + 1);
       round();
     }
   }
@@ -280,37 +281,34 @@ describe('a node that is catching up with another origin', () => {
       STANDARD_CAPABILITIES,
     );
 
-  test.each([true, false])('waits for a previous epoch only while old messages arrive (old: %s)', (isOld) => {
+  test('does not skip a previous epoch', () => {
     const node = member().receive(a, message(2, 1, after(1, 3)));
-    receiveFromBob(node, isOld, () => answerPolls(node, ann(1), 4, 1));
-    expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-3']);
+    receiveFromBob(node, () => answerPolls(node, ann(1), 4, 1));
+    expect(gapsOf(node)).toEqual([]);
   });
 
-  test.each([true, false])('tells old messages from new messages despite a wrong clock (old: %s)', (isOld) => {
-    const node = member({ clockOffsetMs: isOld ? -3_600_000 : 3_600_000 }).receive(a, message(2, 1, after(1, 3)));
-    receiveFromBob(node, isOld, () => answerPolls(node, ann(1), 4, 1));
-    expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-3']);
-  });
-
-  test.each([true, false])('waits for an offered message only while old messages arrive (old: %s)', (isOld) => {
+  test('does not skip to the history start of another neighbor', () => {
     const node = member();
-    receiveFromBob(node, isOld, () =>
+    receiveFromBob(node, () =>
       node
         .receive(a, history('start', 1, 5))
         .receive(b, history('offer', 1, 1))
         .wait(1_000),
     );
-    expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-4']);
+    expect(gapsOf(node)).toEqual([]);
   });
 
-  test.each([true, false])('postpones a declined later epoch only while old messages arrive (old: %s)', (isOld) => {
+  test('postpones a declined later epoch until the earlier epoch is no longer on offer', () => {
     const page = status(
       [want(ann(1), 9), want(ann(2), 9)],
       { kind: 'range', after: '', upTo: undefined },
       STANDARD_CAPABILITIES,
     );
     const node = member({ settings: { joinHistory: 2 } }).receive(a, page);
-    receiveFromBob(node, isOld, () => node.receive(a, history('start', 1, 1), history('start', 2, 1)).wait(1_000));
-    expect(gapsOf(node)).toHaveLength(isOld ? 1 : 2);
+    receiveFromBob(node, () => node.receive(a, history('start', 1, 1), history('start', 2, 1)).wait(1_000));
+    expect(gapsOf(node)).toHaveLength(1);
+    for (let second = 0; second < 15; second++)
+      node.receive(a, history('start', 1, 9), history('start', 2, 1)).wait(1_000);
+    expect(gapsOf(node)).toEqual(['gap 1-6', 'gap 7-8', 'gap 1-6']);
   });
 });

@@ -24,6 +24,7 @@ function startSearch() {
   const overlay = {
     knowsAllMembers: true,
     listLinkCandidates: () => MEMBERS.map(({ port }) => ({ epoch: String(port) })),
+    findLinkCandidate: (epoch: string) => ({ epoch }),
     neighborOf: (epoch: string) => peer(Number(epoch)),
     requestLink: ({ epoch }: { epoch: string }) => dialed.push(Number(epoch)),
     release: ignore,
@@ -53,6 +54,14 @@ test('a search dials the best member again if its link has closed', () => {
   sweep();
   expect(conclude(10, [1, 5])).toBe(true);
   expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
+});
+
+test('a search keeps dialing a live member that has offered older rumors', () => {
+  const { context, dialed, sweep, conclude } = startSearch();
+  sweep();
+  conclude(50, [5]);
+  context.now += 600_000;
+  expect([conclude(50, [5]), dialed]).toEqual([false, [1, 1]]);
 });
 
 test('a search ends although every member keeps discarding rumors', () => {

@@ -159,16 +159,38 @@ describe('history', () => {
     expect(idsOf(claimStart(extended({ cluster: 'test' }), b, range(5, 6)))).toEqual(['1-4 unavailable']);
   });
 
-  test('a neighbor that offers the missing ID delays the gap, but not forever', () => {
-    const node = extended({ peers: [a, b] });
-    const round = (): void => {
+  /** Lets time pass while `a` has discarded the first messages, and `b` offers `offered` without sending it. */
+  function runOffers(node: NodeHarness, seconds: number, offered?: HistoryRange[]): NodeHarness {
+    for (let second = 0; second < seconds; second++) {
       node.receive(a, historyPacket('start', range(5, 9), CAPABILITIES));
-      node.receive(b, historyPacket('offer', range(1, 9), CAPABILITIES)).wait(1_000);
-    };
-    for (let second = 0; second < 59; second++) round();
-    expect(idsOf(node)).toEqual([]);
-    for (let second = 0; second < 3; second++) round();
-    expect(idsOf(node)).toEqual(['1-4 unavailable']);
+      if (offered !== undefined) node.receive(b, historyPacket('offer', offered, CAPABILITIES));
+      node.wait(1_000);
+    }
+    return node;
+  }
+
+  test('a node skips nothing until a trusted neighbor withdraws its offer, and delivers other origins', () => {
+    const node = runOffers(extended({ peers: [a, b] }), 600, range(1, 9));
+    expect(idsOf(node.receive(a, rumor('Cid', 1, 'x')))).toEqual([1]);
+    expect(idsOf(runOffers(node, 7, range(9, 9)))).toEqual([1, '1-4 unavailable']);
+  });
+
+  test('an offer stands while its neighbor is slow, and ends when the neighbor is unreachable', () => {
+    const node = runOffers(extended({ peers: [a, b] }), 1, range(1, 9));
+    expect(idsOf(runOffers(node, 25))).toEqual([]);
+    expect(idsOf(runOffers(node, 45))).toEqual(['1-4 unavailable']);
+  });
+
+  test('a node repeats its queries less often during a long wait', () => {
+    const node = runOffers(extended({ peers: [a, b] }), 20, range(1, 9)).clear();
+    const sent = runOffers(node, 10, range(1, 9)).takeSent();
+    expect(sent.filter(({ to }) => to === b)).toHaveLength(4);
+  });
+
+  test('an untrusted peer that offers the missing ID delays the gap, but not forever', () => {
+    const node = extended().receive(b, vector());
+    expect(idsOf(runOffers(node, 59, range(1, 9)))).toEqual([]);
+    expect(idsOf(runOffers(node, 3, range(1, 9)))).toEqual(['1-4 unavailable']);
   });
 
   test('a node neither delivers nor serves skipped IDs, even after a restart', () => {

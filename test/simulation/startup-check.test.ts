@@ -59,6 +59,18 @@ describe('StartupCheck', () => {
     expect([first.node.neighbors.length, isReady(first)]).toEqual([0, true]);
   });
 
+  test('names the member that it waits for, and does not blame the seeds after losing its links', () => {
+    const { network, start } = createCluster([0]);
+    const seed = start(0);
+    publish(seed, 5_000);
+    const { node } = start(1);
+    network.runUntil(() => node.startupWait?.kind === 'history', 5_000);
+    expect(node.startupWait).toMatchObject({ member: 'n0' });
+    seed.stop();
+    network.run(30_000);
+    expect(node.startupWait).toEqual({ kind: 'relink' });
+  });
+
   test.each([0, 0.1])('waits for the history if several empty nodes start together (packet loss %d)', (loss) => {
     const { network, start, awaitReady } = createCluster([0, 1, 2, 3], loss);
     publish(start(0), 2_000);

@@ -43,6 +43,8 @@ export interface Stall {
   /** Monotonic time since which the node has been behind without progress, in milliseconds. */
   readonly since: number;
   readonly cause: StallCause;
+  /** The member or address that may still supply the rumor, if that is why the node does not skip it. */
+  readonly awaited?: string;
 }
 
 /** Time without progress after which a lag is a stall, in milliseconds. */

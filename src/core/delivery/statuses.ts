@@ -43,7 +43,7 @@ export interface Gap {
 
 /** Returns the first unbroken range of IDs that can be sent to a peer and ends after `wantedId`, or else the last one. */
 export function sendableRange({ mode, peers }: NodeComponents, origin: Origin, wantedId: number, peer: Peer): IdRange {
-  const retained = { from: origin.firstRetainedId, to: mode.nextIdFor(peer, origin) };
+  const retained = { from: origin.firstOfferedId, to: mode.nextIdFor(peer, origin) };
   if (origin.holes === undefined) return retained;
   const canSkip = peers.hasCapability(peer, Capability.history) || !peers.areCapabilitiesKnown(peer);
   return origin.holes.findRange(

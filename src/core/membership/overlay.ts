@@ -65,7 +65,7 @@ export class Overlay implements LinkStateListener, Timer {
    */
   private readonly formerNeighbors = new Map<string, number>();
   private isJoined = false;
-  private hasHadLink = false;
+  hasHadLink = false;
   /** Whether a previous run of this node was a member. Any link then counts as reaching a seed. */
   private isRejoining = false;
   private isLeaving = false;
@@ -136,6 +136,12 @@ export class Overlay implements LinkStateListener, Timer {
     return self.choosesNeighbors ? reachable.filter(({ choosesNeighbors }) => choosesNeighbors) : [];
   }
 
+  findLinkCandidate(epoch: string): MemberRecord | undefined {
+    const { table } = this;
+    const record = table.self.choosesNeighbors && table.isReachable(epoch) ? table.recordOf(epoch) : undefined;
+    return record?.choosesNeighbors ? record : undefined;
+  }
+
   /** Returns the members that this node is dialing because it has fewer than `minNeighbors` links. */
   listWantedNeighbors(): readonly MemberRecord[] {
     return this.isLeaving ? [] : this.selection.listWanted();
@@ -149,6 +155,10 @@ export class Overlay implements LinkStateListener, Timer {
       onReply(reply);
     });
     this.wake();
+  }
+
+  memberAt(peer: Peer): MemberLink | undefined {
+    return this.links.find(peer);
   }
 
   neighborOf(epoch: string): Peer | undefined {

@@ -2,7 +2,7 @@
 //
 // The first message of an epoch names the previous epoch and its last ID. A receiver that is missing some of those
 // messages holds the first message without acknowledging it, and polls its neighbors. The later messages of the epoch
-// wait behind the first one like any other out-of-order rumors. If the polls bring no progress, the receiver skips the
+// wait behind the first one like any other out-of-order rumors. If no live node offers them, the receiver skips the
 // missing messages and reports a gap. A gap is irreversible, so only validated peers can cause one. Otherwise, a single
 // datagram from any address could mute a running epoch by claiming that the epoch had ended at a very high ID.
 //
@@ -15,8 +15,7 @@ import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { RumorRun } from '../protocol/rumor-run.js';
-import type { Timer } from '../protocol/timers.js';
-import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
+import { backOff, type Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { OriginExpiry } from './origin-expiry.js';
@@ -30,10 +29,12 @@ interface HeldMessage {
   readonly link: PreviousEpoch;
   /** This node's next ID for `previous` at the last poll. */
   nextId: number;
-  /** Number of polls that a neighbor has answered since `nextId` last changed, or the node was last catching up. */
+  /** Time at which the message arrived or `nextId` last changed, in monotonic milliseconds. */
+  progressedAt: number;
+  /** Each neighbor's next ID for `previous`, according to its last answer. */
+  readonly answers: Map<Peer, number>;
+  /** Number of consecutive answered polls without progress and without a prospect of the missing messages. */
   polls: number;
-  /** The value of `polls` when a neighbor last reported that it is ahead on `previous`. */
-  offeredAtPoll: number;
   isPollAnswered: boolean;
 }
 
@@ -41,6 +42,7 @@ interface HeldMessage {
 export interface EpochOrderHost {
   readonly receiver: { handle(run: RumorRun, from: Peer): void; ignore(rumor: Rumor, from: Peer): void };
   readonly isScanningTombstones: boolean;
+  readonly history: { isWaitingFor(origin: string): boolean };
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
 
@@ -49,8 +51,6 @@ export class EpochOrder implements Timer {
   /** The held messages by origin, oldest first. */
   private readonly held = new Map<string, HeldMessage>();
   private checkedVersion = -1;
-  /** Exists only while messages are held. */
-  private catchUp: CatchUpMonitor | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -80,7 +80,8 @@ export class EpochOrder implements Timer {
       link,
       nextId,
       polls: 0,
-      offeredAtPoll: 0,
+      progressedAt: context.now,
+      answers: new Map(),
       isPollAnswered: false,
     });
     if (!this.held.has(previous)) context.outbox.send(vector.withEntry(want(previous, nextId)), from);
@@ -109,32 +110,46 @@ export class EpochOrder implements Timer {
       const nextId = nextIds.get(message.previous);
       if (nextId === undefined) continue;
       message.isPollAnswered = true;
-      if (nextId > this.nextIdOf(message.previous)) message.offeredAtPoll = message.polls;
+      message.answers.set(from, nextId);
     }
   }
 
   fire(now: number): void {
     // In a chain of held messages, only the oldest epoch is missing. The others wait for it.
     const waiting = [...this.held.values()].filter(({ previous }) => !this.held.has(previous));
-    const isCatchingUp = (this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log, this.parts.wallTime)).sample();
-    for (const message of waiting) if (this.hasTimedOut(message, isCatchingUp)) this.giveUp(message);
+    for (const message of waiting) if (this.hasTimedOut(message, now)) this.giveUp(message);
     this.poll(waiting.filter(({ rumor }) => this.held.has(rumor.origin)));
     this.release();
     // If no message is waiting for a missing epoch, the remaining ones are forged and name each other.
     if (waiting.length === 0) this.held.clear();
-    if (this.held.size > 0) this.parts.context.timers.arm(this, now + POLL_INTERVAL_MS);
-    else this.catchUp = undefined;
+    const idleMs = Math.min(...waiting.map(({ polls, progressedAt }) => (polls > 0 ? 0 : now - progressedAt)));
+    if (this.held.size > 0)
+      this.parts.context.timers.arm(this, now + backOff(idleMs, POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS));
   }
 
   /** Counts the last poll and returns whether the wait is over. Unanswered polls do not count. */
-  private hasTimedOut(message: HeldMessage, isCatchingUp: boolean): boolean {
+  private hasTimedOut(message: HeldMessage, now: number): boolean {
     const nextId = this.nextIdOf(message.previous);
-    if (nextId !== message.nextId || isCatchingUp) Object.assign(message, { nextId, polls: 0, offeredAtPoll: 0 });
+    for (const peer of message.answers.keys()) if (!this.parts.peers.isReachable(peer)) message.answers.delete(peer);
+    if (nextId !== message.nextId) Object.assign(message, { nextId, polls: 0, progressedAt: now });
+    else if (this.mayArrive(message)) message.polls = 0;
     else if (message.isPollAnswered) message.polls++;
-    // A distant member may retain an epoch that the neighbors have removed.
-    if (this.host.isScanningTombstones) message.offeredAtPoll = message.polls;
     message.isPollAnswered = false;
-    return message.polls - message.offeredAtPoll >= MAX_POLLS_WITHOUT_OFFER || message.polls >= MAX_POLLS;
+    return message.polls >= MAX_POLLS_WITHOUT_OFFER;
+  }
+
+  /** Returns whether a live node has offered the missing messages, or may still do so. */
+  private mayArrive({ answers, nextId, previous }: HeldMessage): boolean {
+    const { peers } = this.parts;
+    // A distant member may retain an epoch that the neighbors have discarded or removed.
+    if (this.host.isScanningTombstones || this.host.history.isWaitingFor(previous)) return true;
+    if ([...answers.values()].some((id) => id > nextId)) return true;
+    return this.listPolled().some((peer) => peers.isLinked(peer) && !answers.has(peer));
+  }
+
+  private listPolled(): readonly Peer[] {
+    const { peers } = this.parts;
+    return Array.from({ length: Math.min(peers.count, MAX_POLLED_PEERS) }, (_, at) => peers.at(at));
   }
 
   private giveUp({ rumor, from, previous, link }: HeldMessage): void {
@@ -160,9 +175,8 @@ export class EpochOrder implements Timer {
     const { context, peers, vector } = this.parts;
     const wants = waiting.slice(0, MAX_STATUS_ENTRIES).map(({ previous, nextId }) => want(previous, nextId));
     const poll = { kind: 'poll', status: vector.withEntries(wants) } as const;
-    const polled = new Set(waiting.map(({ from }) => from).filter((peer) => peers.has(peer)));
-    for (let at = 0; at < peers.count && polled.size < MAX_POLLED_PEERS; at++) polled.add(peers.at(at));
-    for (const peer of polled) context.outbox.send(poll, peer);
+    const senders = waiting.map(({ from }) => from).filter((peer) => peers.has(peer));
+    for (const peer of new Set([...senders, ...this.listPolled()])) context.outbox.send(poll, peer);
   }
 
   private nextIdOf(origin: string): number {
@@ -171,8 +185,7 @@ export class EpochOrder implements Timer {
 }
 
 const POLL_INTERVAL_MS = 1_000;
+const MAX_POLL_INTERVAL_MS = 4_000;
 /** Number of answered polls after which a node gives up if no neighbor has any of the missing messages. */
 const MAX_POLLS_WITHOUT_OFFER = 5;
-/** Number of answered polls without progress after which a node gives up although a neighbor reports the messages. */
-const MAX_POLLS = 300;
 const MAX_POLLED_PEERS = 64;

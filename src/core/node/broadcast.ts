@@ -9,6 +9,7 @@ import type { DeclinedOrigins } from '../delivery/declined-origins.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { ProgressTracker } from '../delivery/progress-tracker.js';
 import { ReplicaTracker } from '../delivery/replica-tracker.js';
+import type { Stall } from '../delivery/stall-detector.js';
 import { AntiEntropy } from '../dissemination/anti-entropy.js';
 import type { DisseminationFactory } from '../dissemination/built-in-strategies.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
@@ -247,6 +248,15 @@ export class Broadcast {
     this.parts.stalls?.forEachLead(now, (origin, nextId, peer) => catchUp.addTarget(origin, nextId, peer));
     if (!catchUp.check()) this.catchUps = [...(this.catchUps ?? []), catchUp];
     return catchUp;
+  }
+
+  /** See `Node.listStalls`. */
+  listStalls(now: number): Stall[] {
+    return (this.parts.stalls?.list(now) ?? []).map((stall) => {
+      const isCausedByPeer = stall.cause === 'history-unavailable' || stall.cause === 'not-received';
+      const awaited = isCausedByPeer ? this.historyTracker?.findAwaited(stall.origin) : undefined;
+      return awaited === undefined ? stall : { ...stall, cause: 'not-received', awaited };
+    });
   }
 
   /** Ends the catch-ups that are complete or have timed out. */

@@ -13,7 +13,7 @@ import type { Overlay } from '../membership/overlay.js';
 import type { Peer } from '../protocol/context.js';
 import type { MemberRecord } from '../protocol/member.js';
 import { type HistoryRange, historyPacket, MAX_HISTORY_RANGES } from '../protocol/packet.js';
-import type { Timer } from '../protocol/timers.js';
+import { backOff, type Timer } from '../protocol/timers.js';
 
 /** The search for the lowest history start of one origin. */
 export interface OriginSearch {
@@ -29,8 +29,6 @@ export interface OriginSearch {
   candidates: readonly Candidate[];
   /** The candidates that have been chosen for a link, in order. */
   dialed: Candidate[];
-  /** Time by which the last of `dialed` must have answered as a neighbor, in monotonic milliseconds. */
-  linkDeadline: number | undefined;
 }
 
 /** A member and the history start that it has reported. */
@@ -54,7 +52,8 @@ interface Sweep {
 /** A member that is being asked. */
 interface Query {
   readonly member: MemberRecord;
-  readonly deadline: number;
+  readonly startedAt: number;
+  retryAt: number;
   /** The origins for which the member has not answered yet. */
   readonly origins: Set<string>;
   /** The address to which the query was last sent. */
@@ -105,10 +104,9 @@ export class HistorySearch implements Timer {
     if (best !== dialed.at(-1)) {
       if (dialed.length >= MAX_DIALED_CANDIDATES) return true;
       dialed.push(best);
-      search.linkDeadline = undefined;
     }
     const { epoch } = best.member;
-    if (hasAnswered(best) || now >= (search.linkDeadline ?? Number.POSITIVE_INFINITY)) {
+    if (hasAnswered(best) || this.overlay.findLinkCandidate(epoch) === undefined) {
       // A member that has lost the missing ID since its offer may still have the lowest start.
       search.excluded.set(epoch, hasAnswered(best) ? request.firstId : Number.POSITIVE_INFINITY);
       this.enqueue(Object.assign(search, createResult()));
@@ -116,7 +114,6 @@ export class HistorySearch implements Timer {
     }
     if (now >= this.chosen.until) this.chosen = { epoch, until: now + LINK_INTERVAL_MS };
     if (this.chosen.epoch !== epoch) return false;
-    search.linkDeadline ??= now + LINK_TIMEOUT_FACTOR * this.parts.settings.historyTimeout;
     this.overlay.requestLink(best.member);
     return false;
   }
@@ -154,7 +151,8 @@ export class HistorySearch implements Timer {
     context.timers.arm(this, now + Math.min(RETRY_INTERVAL_MS, settings.historyTimeout / MIN_ATTEMPTS));
     for (const search of sweep.searches.values()) if (!this.isMissing(search.request)) this.end(sweep, search);
     for (const query of sweep.queries)
-      if (now >= query.deadline || !this.send(sweep, query)) this.endQuery(sweep, query);
+      if (now >= query.startedAt + settings.historyTimeout || (now >= query.retryAt && !this.send(sweep, query)))
+        this.endQuery(sweep, query);
     this.proceed(sweep);
   }
 
@@ -173,8 +171,7 @@ export class HistorySearch implements Timer {
     while (searches.size > 0 && queries.size < window) {
       const member = this.nextMember(sweep);
       if (member === undefined) break;
-      const deadline = context.now + settings.historyTimeout;
-      const query = { member, deadline, origins: new Set(searches.keys()), peer: undefined };
+      const query = { member, startedAt: context.now, retryAt: 0, origins: new Set(searches.keys()), peer: undefined };
       if (this.send(sweep, query)) queries.add(query);
     }
     const mayGrow = (): boolean =>
@@ -202,7 +199,8 @@ export class HistorySearch implements Timer {
 
   /** Sends the unanswered part of a query. Returns false if nothing is left to ask, or the address is unusable. */
   private send({ searches }: Sweep, query: Query): boolean {
-    const { connections, vector } = this.parts;
+    const { connections, context, settings, vector } = this.parts;
+    query.retryAt = context.now + backOff(context.now - query.startedAt, 0, settings.historyTimeout);
     const requests = [...query.origins].flatMap((origin) => searches.get(origin)?.request ?? []);
     if (requests.length === 0) return false;
     query.peer = this.overlay.neighborOf(query.member.epoch) ?? connections?.open(query.member.address);
@@ -227,7 +225,7 @@ export class HistorySearch implements Timer {
 
 /** Returns the state of a search before its sweep. */
 function createResult(): Omit<OriginSearch, 'request' | 'excluded' | 'wasRefreshed'> {
-  return { answeredAt: undefined, candidates: [], dialed: [], linkDeadline: undefined };
+  return { answeredAt: undefined, candidates: [], dialed: [] };
 }
 
 /** Number of answers that a search keeps. It exceeds the default `maxNeighbors`, because neighbors answer too. */
@@ -242,12 +240,9 @@ const MAX_DIALED_CANDIDATES = 3;
 /** Maximum number of unanswered query datagrams. Each answer makes room for the next member's query. */
 const MAX_DATAGRAMS_IN_FLIGHT = 32;
 
-/** Interval at which an unanswered query is repeated, in milliseconds, and the minimum number of attempts. */
+/** Initial interval at which an unanswered query is repeated, in milliseconds, and the minimum number of attempts. */
 const RETRY_INTERVAL_MS = 250;
 const MIN_ATTEMPTS = 4;
 
 /** Minimum interval between links to different members, in milliseconds. One link usually serves many searches. */
 const LINK_INTERVAL_MS = 1_000;
-
-/** Time allowed for the three round trips of a handshake and a query, as a multiple of `historyTimeout`. */
-const LINK_TIMEOUT_FACTOR = 3;

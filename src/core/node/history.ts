@@ -6,8 +6,8 @@
 //
 // 1. Query. The node repeatedly asks all neighbors for the missing ID and for their history starts. The wait ends as
 //    soon as the rumor arrives. The phase ends after `historyTimeout`, or when every neighbor has discarded the ID. It
-//    lasts longer while a neighbor still offers the ID. With membership, it also lasts until the other members have
-//    been asked (history-search.ts).
+//    never ends while a live neighbor offers the ID (history-offers.ts). With membership, it also lasts until every
+//    linked neighbor has answered and the other members have been asked (history-search.ts).
 // 2. Fetch. The node asks the neighbors with later rumors to send from wherever their history starts at that moment.
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.
@@ -27,6 +27,7 @@ import {
   solicitStatus,
 } from '../delivery/statuses.js';
 import type { Membership } from '../membership/membership.js';
+import { formatAddress } from '../protocol/address.js';
 import type { Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
@@ -43,11 +44,11 @@ import {
   want,
 } from '../protocol/packet.js';
 import type { RumorRun } from '../protocol/rumor-run.js';
-import type { Timer } from '../protocol/timers.js';
-import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
+import { backOff, type Timer } from '../protocol/timers.js';
 import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+import { HistoryOffers, type Offer } from './history-offers.js';
 import { HistorySearch, type OriginSearch } from './history-search.js';
 import type { HoleRepair } from './hole-repair.js';
 import { JoinOrder } from './join-order.js';
@@ -61,8 +62,6 @@ interface Wait {
   /** The first ID that this node wants. It exceeds `missingId` only if the node declines older history. */
   readonly wantedId: number;
   readonly openedAt: number;
-  /** Time at which the node was last catching up with older messages, or else `openedAt`. */
-  busyAt: number;
   /** Start of the fetch phase, or undefined during the query phase. */
   fetchingSince: number | undefined;
   /** Time of the next round of requests. */
@@ -87,8 +86,7 @@ export class History implements Timer {
   private nextPeer = 0;
   /** Exists only while a cluster node is joining with recent history. */
   private joinOrder: JoinOrder | undefined;
-  /** Exists only while there are waits. */
-  private catchUp: CatchUpMonitor | undefined;
+  private readonly offers: HistoryOffers;
   private memberSearch: HistorySearch | undefined;
   /** The value of `RumorStore.version` at the last call of `release`. */
   private releasedVersion = -1;
@@ -96,7 +94,9 @@ export class History implements Timer {
   constructor(
     private readonly parts: NodeComponents,
     private readonly node: HistoryHost,
-  ) {}
+  ) {
+    this.offers = new HistoryOffers(parts, node);
+  }
 
   receive({ kind, ranges, after, age }: HistoryMessage, from: Peer): void {
     if (kind === 'list') this.onList(after, age, from);
@@ -158,7 +158,7 @@ export class History implements Timer {
     this.releasedVersion = rumors.version;
     for (const origin of this.joinOrder.listOldest()) {
       const wait = this.waits.get(origin);
-      if (wait === undefined || reasonOf(wait) !== 'declined' || this.awaitsEarlierEpoch(wait)) continue;
+      if (wait === undefined || reasonOf(wait) !== 'declined' || this.findEarlierEpoch(wait)) continue;
       // The rumors that followed the earlier replies were dropped, so fetch them again.
       for (const answer of wait.answers.values()) {
         if (!answer.isFetched) continue;
@@ -173,6 +173,21 @@ export class History implements Timer {
   isDeclining(origin: string): boolean {
     const wait = this.waits.get(origin);
     return wait !== undefined && reasonOf(wait) === 'declined';
+  }
+
+  /** Returns whether the node is looking for an origin's next rumor, and will either find it or skip it. */
+  isWaitingFor(origin: string): boolean {
+    return this.waits.get(origin)?.missingId === this.nextIdOf(origin);
+  }
+
+  /** Returns the name of the member, or else the address of the peer, that keeps this node from skipping. */
+  findAwaited(origin: string): string | undefined {
+    const wait = this.waits.get(origin);
+    if (wait === undefined || !this.isWaitingFor(origin)) return undefined;
+    const overlay = this.node.membership?.overlay;
+    const { peer = this.findUnanswered(wait), epoch = '' } = this.findOffer(wait) ?? {};
+    if (peer === undefined) return wait.search?.dialed.at(-1)?.member.name;
+    return (overlay?.findLinkCandidate(epoch) ?? overlay?.memberAt(peer))?.name ?? formatAddress(peer);
   }
 
   /** Returns whether a peer's report is enough to skip rumors. */
@@ -292,6 +307,7 @@ export class History implements Timer {
     const nextId = this.nextIdOf(range.origin);
     const earlier = this.waits.get(range.origin);
     if (!describes(range, Math.max(nextId, earlier?.wantedId ?? 0))) return;
+    if (this.isTrusted(from)) this.offers.record(range, from);
     // A wait that is over must not absorb the offer for the neighbor's next hole.
     const isNextHole =
       range.wantedId === nextId && range.firstId > Math.max(nextId, earlier?.answers.get(from)?.firstId ?? 0);
@@ -343,7 +359,6 @@ export class History implements Timer {
       missingId,
       wantedId,
       openedAt: now,
-      busyAt: now,
       fetchingSince: undefined,
       dueAt: now,
       answers: new Map(),
@@ -360,37 +375,44 @@ export class History implements Timer {
    * then, it absorbs further offers, which would otherwise restart the queries after every step of a long catch-up.
    */
   fire(now: number): void {
-    this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log, this.parts.wallTime);
-    if (this.catchUp.sample()) for (const wait of this.waits.values()) wait.busyAt = now;
     const due = [...this.waits.values()].filter(({ dueAt }) => dueAt <= now);
     for (const wait of due) {
       if (this.nextIdOf(wait.origin) === wait.missingId) this.advance(wait);
       else this.waits.delete(wait.origin);
-      wait.dueAt = now + Math.min(ROUND_INTERVAL_MS, this.parts.settings.historyTimeout / MIN_ROUNDS);
+      wait.dueAt = this.findNextRound(wait, now);
     }
     this.ask(due.filter(({ origin }) => this.waits.has(origin)));
-    if (this.waits.size === 0) this.joinOrder = this.catchUp = undefined;
+    if (this.waits.size === 0) this.joinOrder = undefined;
     let next = Number.POSITIVE_INFINITY;
     for (const { dueAt } of this.waits.values()) next = Math.min(next, dueAt);
     this.parts.context.timers.arm(this, next);
   }
 
+  /** Returns the time of a wait's next requests. They back off, but do not delay the timeout of the phase. */
+  private findNextRound({ openedAt, fetchingSince: since = openedAt }: Wait, now: number): number {
+    const { historyTimeout } = this.parts.settings;
+    const minInterval = Math.min(ROUND_INTERVAL_MS, historyTimeout / MIN_ROUNDS);
+    const dueAt = now + backOff(now - since, minInterval, historyTimeout / 2);
+    return now < since + historyTimeout ? Math.min(dueAt, since + historyTimeout) : dueAt;
+  }
+
   /** Moves a wait to its next phase if the answers or the elapsed time allow it. */
   private advance(wait: Wait): void {
-    const { context, settings } = this.parts;
+    const { context, peers, settings } = this.parts;
     const { now } = context;
     const { historyTimeout } = settings;
-    const answers = [...wait.answers.values()].filter(({ at }) => now - at <= historyTimeout);
+    const answers = [...wait.answers.values()].filter(
+      ({ at, peer }) => now - at <= historyTimeout || peers.isLinked(peer),
+    );
     const sources = answers.filter((answer) => isSource(answer, wait));
-    const isOffered = reasonOf(wait) === 'unavailable' && answers.some((answer) => covers(answer, wait.missingId));
     if (sources.length === 0) this.waits.delete(wait.origin);
-    else if (isOffered && now - wait.busyAt < MAX_TIMEOUT_FACTOR * historyTimeout)
+    else if (reasonOf(wait) === 'unavailable' && this.pursueOffer(wait, answers))
       wait.fetchingSince = wait.search = undefined;
     else if (wait.fetchingSince !== undefined) {
-      const awaitsEpoch = this.awaitsEarlierEpoch(wait);
-      const isReady = !awaitsEpoch && sources.every(({ isFetched }) => isFetched);
-      const since = awaitsEpoch ? Math.max(wait.fetchingSince, wait.busyAt) : wait.fetchingSince;
-      if (!isReady && now - since < historyTimeout) return;
+      const earlier = this.findEarlierEpoch(wait);
+      if (this.findUnanswered(wait) || (earlier && this.offers.list(earlier.identifier).length > 0)) return;
+      const isReady = earlier === undefined && sources.every(({ isFetched }) => isFetched);
+      if (!isReady && now - wait.fetchingSince < historyTimeout) return;
       // The best source may have discarded more rumors, or closed its link, since the search.
       if (wait.search === undefined || this.searchMembers(wait, sources)) this.finish(wait, sources);
       else wait.fetchingSince = undefined;
@@ -400,6 +422,28 @@ export class History implements Timer {
       wait.fetchingSince = wait.dueAt = now;
       context.timers.armBy(this, now);
     }
+  }
+
+  /** Returns whether the missing ID is on offer. Dials the offering member if its link has closed. */
+  private pursueOffer(wait: Wait, answers: readonly Answer[]): boolean {
+    const { context, settings } = this.parts;
+    const overlay = this.node.membership?.overlay;
+    const offer = this.findOffer(wait);
+    const member = overlay?.findLinkCandidate(offer?.epoch ?? '');
+    if (member !== undefined) overlay?.requestLink(member);
+    const heedsAnyPeer = context.now - wait.openedAt < UNTRUSTED_TIMEOUT_FACTOR * settings.historyTimeout;
+    return offer !== undefined || (heedsAnyPeer && answers.some((answer) => covers(answer, wait.missingId)));
+  }
+
+  private findOffer({ origin, missingId }: Wait): Offer | undefined {
+    return this.offers.list(origin).find((offer) => covers(offer, missingId));
+  }
+
+  /** Returns a member that has not answered although its link works, and that may have the missing rumor. */
+  private findUnanswered(wait: Wait): Peer | undefined {
+    const { peers } = this.parts;
+    if (reasonOf(wait) === 'declined') return undefined;
+    return [...peers.all].find((peer) => peers.isLinked(peer) && !wait.answers.has(peer));
   }
 
   /**
@@ -424,14 +468,15 @@ export class History implements Timer {
     return this.memberSearch.conclude(wait.search, lowestStartOf(sources), wait.answers);
   }
 
-  private awaitsEarlierEpoch(wait: Wait): boolean {
-    return reasonOf(wait) === 'declined' && this.joinOrder?.mustWait(wait.origin) === true;
+  private findEarlierEpoch(wait: Wait): Want | undefined {
+    return reasonOf(wait) === 'declined' ? this.joinOrder?.findAwaited(wait.origin) : undefined;
   }
 
   private ask(waits: readonly Wait[]): void {
     if (waits.length === 0) return;
-    // The answers contain the publication times of the epochs that the node wants in full, which have no wait.
-    const undated = (this.joinOrder?.listUndated() ?? [])
+    // The epochs that the node is not declining have no wait. The answers date them, and show if they are on offer.
+    const awaited = waits.flatMap((wait) => this.findEarlierEpoch(wait) ?? []);
+    const epochs = [...new Set([...(this.joinOrder?.listUndated() ?? []), ...awaited])]
       .filter(({ identifier }) => !this.waits.has(identifier))
       .map(({ identifier, nextId }) => this.requestFor({ origin: identifier, wantedId: nextId }));
     for (const peer of this.pickNeighbors(waits)) {
@@ -444,7 +489,7 @@ export class History implements Timer {
         continue;
       }
       sendHistory(this.parts, 'fetch', fetches.map(this.requestFor), peer);
-      sendHistory(this.parts, 'query', [...queries.map(this.requestFor), ...undated], peer);
+      sendHistory(this.parts, 'query', [...queries.map(this.requestFor), ...epochs], peer);
     }
   }
 
@@ -523,7 +568,7 @@ function isSource(answer: Answer | undefined, wait: Wait): boolean {
   return answer !== undefined && (answer.firstId > wait.missingId || reasonOf(wait) === 'declined');
 }
 
-/** Interval between rounds of requests, in milliseconds. With the default timeout, ten requests must be lost in a row. */
+/** Initial interval between rounds of requests, in milliseconds. The default timeout has room for nine rounds. */
 const ROUND_INTERVAL_MS = 500;
 
 /** Maximum number of recent log entries that one `list` request examines. Earlier entries count as history. */
@@ -533,11 +578,10 @@ const MAX_REWOUND_ENTRIES = 4_096;
 const MIN_ROUNDS = 4;
 
 /**
- * Maximum length of the query phase while a neighbor offers the missing ID, as a multiple of `historyTimeout`. Without
- * a limit, a neighbor that never sends what it offers could block an origin forever. Time that the node spends on
- * older messages of other origins does not count.
+ * Time for which the offer of an untrusted peer prolongs the query phase, as a multiple of `historyTimeout`. Without a
+ * limit, any host could block an origin forever.
  */
-const MAX_TIMEOUT_FACTOR = 12;
+const UNTRUSTED_TIMEOUT_FACTOR = 12;
 
 /** Maximum number of neighbors that one round asks, apart from the sources. Later rounds ask the other neighbors. */
 const MAX_NEIGHBORS_PER_ROUND = 256;

@@ -41,22 +41,25 @@ export class JoinOrder {
 
   /** Returns the origin of each node's oldest incomplete epoch. */
   listOldest(): readonly string[] {
-    const older = (a: PendingEpoch, b: PendingEpoch): PendingEpoch =>
-      (b.publishedAt ?? 0) < (a.publishedAt ?? 0) ? b : a;
     return [...this.byName.keys()]
       .map((name) => this.listIncomplete(name))
       .flatMap((epochs) => (epochs.length === 0 ? [] : [epochs.reduce(older).identifier]));
   }
 
-  /** Returns whether an incomplete epoch of the same node may precede this origin. */
-  mustWait(origin: string): boolean {
+  /** Returns the oldest incomplete epoch of the same node, if that epoch may precede this origin. */
+  findAwaited(origin: string): Want | undefined {
     const name = nodeNameOf(origin);
     const ownTime = this.byName.get(name)?.get(origin)?.publishedAt ?? 0;
-    return this.listIncomplete(name).some(({ publishedAt = 0 }) => publishedAt < ownTime);
+    const earlier = this.listIncomplete(name).filter(({ publishedAt = 0 }) => publishedAt < ownTime);
+    return earlier.length === 0 ? undefined : earlier.reduce(older);
   }
 
   private listIncomplete(name: string): readonly PendingEpoch[] {
     const epochs = [...(this.byName.get(name)?.values() ?? [])];
     return epochs.filter(({ identifier, nextId }) => this.rumors.nextIdOf(identifier) < nextId);
   }
+}
+
+function older(a: PendingEpoch, b: PendingEpoch): PendingEpoch {
+  return (b.publishedAt ?? 0) < (a.publishedAt ?? 0) ? b : a;
 }

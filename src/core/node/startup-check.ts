@@ -15,17 +15,18 @@ import { solicitStatus } from '../delivery/statuses.js';
 import type { Membership } from '../membership/membership.js';
 import { Capability, historyPacket, type Status } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
-import type { Timer } from '../protocol/timers.js';
+import { backOff, type Timer } from '../protocol/timers.js';
 import { countWanted } from './catch-up.js';
 import type { Join } from './join.js';
 
 /** The condition that a starting member is waiting for. */
 export type StartupWait =
-  | { readonly kind: 'seed' | 'neighbors' | 'vector' }
-  | { readonly kind: 'history'; readonly missingCount: number };
+  | { readonly kind: 'seed' | 'relink' | 'neighbors' | 'vector' }
+  | { readonly kind: 'history'; readonly missingCount: number; readonly member: string };
 
 /** The history of one neighbor that this node has yet to fetch. Times are monotonic milliseconds. */
 interface Source {
+  readonly name: string;
   /** The neighbor's next ID for each origin on which it was ahead. */
   readonly targets: Map<string, number>;
   /** The last origin name that the pages of the version vector have covered, or undefined after the last page. */
@@ -41,6 +42,7 @@ interface Source {
 interface StartupHost {
   readonly join: Join | undefined;
   readonly isScanningTombstones: boolean;
+  readonly history: { findAwaited(origin: string): string | undefined };
   scanTombstones(from: Peer): void;
 }
 
@@ -101,7 +103,8 @@ export class StartupCheck implements Timer {
     const isEarly = now - this.changedAt < NEIGHBOR_WAIT_MS;
     if (this.sources.size === 0) {
       // Without a link, the only seeds that count as reached are this node's own addresses.
-      if (!membership.hasReachedAllSeeds || !this.areSeedsKnown()) return { kind: 'seed' };
+      if (!membership.hasReachedAllSeeds || !this.areSeedsKnown())
+        return { kind: membership.overlay.hasHadLink ? 'relink' : 'seed' };
       const expectsLinks = membership.overlay.isAwaitingFirstLink || peers.count > 0;
       return expectsLinks && isEarly ? { kind: 'neighbors' } : undefined;
     }
@@ -114,8 +117,11 @@ export class StartupCheck implements Timer {
     const areAllStalled = pending.every(({ progressedAt }) => now - progressedAt >= STALL_TIMEOUT_MS);
     if (areAllStalled && pending.length < this.sources.size && !this.broadcast.isScanningTombstones)
       return isEarly && !isConnected ? { kind: 'neighbors' } : undefined;
-    const missingCount = Math.max(0, ...pending.map((source) => source.missingCount));
-    return missingCount > 0 ? { kind: 'history', missingCount } : { kind: 'vector' };
+    const [furthest] = pending.sort((a, b) => b.missingCount - a.missingCount);
+    if (furthest === undefined || furthest.missingCount === 0) return { kind: 'vector' };
+    const [origin = ''] = furthest.targets.keys();
+    const member = this.broadcast.history.findAwaited(origin) ?? furthest.name;
+    return { kind: 'history', missingCount: furthest.missingCount, member };
   }
 
   /** Keeps one source for each link, records the progress of each source, and requests the missing pages. */
@@ -124,17 +130,18 @@ export class StartupCheck implements Timer {
     const wasAlone = this.sources.size === 0;
     for (const peer of this.sources.keys()) if (!peers.isLinked(peer)) this.sources.delete(peer);
     for (const { peer } of peers.neighbors) {
-      if (!peers.isLinked(peer)) continue;
+      const member = this.membership.overlay.memberAt(peer);
+      if (member === undefined) continue;
       // The fingerprint that would start the scan may have been lost.
       if (!this.sources.has(peer)) this.broadcast.scanTombstones(peer);
-      const source = this.sources.get(peer) ?? createSource(now);
+      const source = this.sources.get(peer) ?? createSource(member.name, now);
       this.sources.set(peer, source);
       this.recordProgress(source, peer, now);
       // The neighbor may have removed an origin since it listed the origin.
       if (source.targets.size > 0 && now - Math.max(source.progressedAt, source.requestedAt) >= REREAD_INTERVAL_MS)
         source.after ??= '';
-      if (source.after !== undefined && now - source.requestedAt >= RETRY_INTERVAL_MS)
-        this.requestPage(source, source.after, peer);
+      const pause = backOff(source.requestedAt - source.progressedAt, RETRY_INTERVAL_MS, REREAD_INTERVAL_MS);
+      if (source.after !== undefined && now - source.requestedAt >= pause) this.requestPage(source, source.after, peer);
     }
     if (wasAlone !== (this.sources.size === 0)) this.changedAt = now;
   }
@@ -167,14 +174,14 @@ export class StartupCheck implements Timer {
   }
 }
 
-function createSource(now: number): Source {
+function createSource(name: string, now: number): Source {
   const requestedAt = Number.NEGATIVE_INFINITY;
-  return { targets: new Map(), after: '', isListed: false, missingCount: 0, progressedAt: now, requestedAt };
+  return { name, targets: new Map(), after: '', isListed: false, missingCount: 0, progressedAt: now, requestedAt };
 }
 
 const CHECK_INTERVAL_MS = 100;
 
-/** Interval between requests for the same page of a version vector, in milliseconds. */
+/** Initial interval between requests for the same page of a version vector, in milliseconds. */
 const RETRY_INTERVAL_MS = 500;
 
 /** Time without progress after which a neighbor's version vector is read again, in milliseconds. */

@@ -134,6 +134,10 @@ export class Peers extends PeerTable {
     return neighbor === undefined ? 'unknown' : estimateReachability(neighbor, now, this.count, this.settings);
   }
 
+  isReachable(peer: Peer): boolean {
+    return this.reachability(this.find(peer), this.context.now) === 'reachable';
+  }
+
   /**
    * Adds a peer whose address was learned from another node. If the peer needs validation, one small datagram may be
    * sent to it. Returns false if the address is this node's own.

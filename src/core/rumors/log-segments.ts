@@ -20,6 +20,8 @@ export const NOT_LOGGED = -1;
 
 /** The indexed entries of a log, including those that are still in its tail. */
 export interface LogSegments {
+  /** Whether a load has been pending for so long that peers must not wait for the entries before the tail. */
+  readonly isUnreadable?: boolean;
   /** Returns undefined if the entry is not in memory. The position must be retained, and precede the tail. */
   read(position: number, mode: ReadMode): LogEntry | undefined;
   /** See `MessageLog.whenReadable`. */

@@ -11,6 +11,7 @@
 // 1. `nextId` never decreases.
 // 2. Every accepted message whose ID is at least `firstRetainedId` is in the log.
 
+import { lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
@@ -78,6 +79,12 @@ export class Origin {
   /** Whether the log contains a message of this origin. */
   get hasMessages(): boolean {
     return this.nextMessageId > this.firstRetainedId;
+  }
+
+  /** The lowest ID that this node offers to peers. While the disk is unreadable, only the log's tail is on offer. */
+  get firstOfferedId(): number {
+    if (this.log.segments?.isUnreadable !== true) return this.firstRetainedId;
+    return lowerBound(this.firstRetainedId, this.nextId, (id) => this.positionFrom(id) < this.log.tailStart);
   }
 
   /** This origin's version vector entry. The same object is returned until `nextId` changes. */

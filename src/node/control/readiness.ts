@@ -1,4 +1,5 @@
 import type { Node } from '../../core/node.js';
+import { escapeName } from '../../text/escape-name.js';
 
 /**
  * Returns the reason why a node should not receive client traffic, or undefined if the node is ready. The health
@@ -15,11 +16,13 @@ export function findReadinessProblem({ isDraining, isSettled, startupWait, log }
       return undefined;
     case 'seed':
       return 'the node has not reached a seed other than itself yet';
+    case 'relink':
+      return 'the node has lost its links to the other members and is reconnecting';
     case 'neighbors':
       return 'the node is still connecting to other members';
     case 'vector':
       return 'the node is waiting for its neighbors to report which messages they have';
     case 'history':
-      return `the node is fetching the history of its cluster (missing rumors: ${startupWait.missingCount})`;
+      return `the node is fetching the history of its cluster (missing rumors: ${startupWait.missingCount}) and is waiting for "${escapeName(startupWait.member)}"`;
   }
 }

@@ -42,12 +42,16 @@ export class StallLogger {
   }
 
   private warn(stall: Stall, stalledOrigins: number, now: number): void {
-    const { nextId, peerNextId, since, cause } = stall;
+    const { nextId, peerNextId, since, cause, awaited } = stall;
     const [origin, peer] = [formatOrigin(stall.origin), formatAddress(stall.peer)];
+    const explanation =
+      awaited === undefined
+        ? `likely cause: ${STALL_CAUSES[cause]}`
+        : `this node is waiting for "${escapeName(awaited)}", which is running and may have the message; check its load and its connection to this node`;
     this.logged.set(stall.origin, cause);
     this.report(
       'warn',
-      `replication of "${escapeName(origin)}" has stalled: message ${nextId} has been missing for ${Math.round((now - since) / 1_000)} s, although ${peer} has reached ID ${peerNextId - 1}; likely cause: ${STALL_CAUSES[cause]}`,
+      `replication of "${escapeName(origin)}" has stalled: message ${nextId} has been missing for ${Math.round((now - since) / 1_000)} s, although ${peer} has reached ID ${peerNextId - 1}; ${explanation}`,
       { origin, peer, cause, stalledOrigins },
     );
   }

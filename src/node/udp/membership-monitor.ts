@@ -18,8 +18,8 @@ import type { SeedList } from './addresses/seeds.js';
 const JOIN_CHECK_INTERVAL_MS = 5_000;
 /** Maximum number of seeds per minute whose refusals are logged. */
 const MAX_WARNED_SEEDS = 8;
-/** Number of reasons for not being ready that are logged: `seed`, `vector` and `history`. */
-const LOGGED_WAIT_KINDS = 3;
+/** Number of reasons for not being ready that are logged: `seed`, `relink`, `vector` and `history`. */
+const LOGGED_WAIT_KINDS = 4;
 
 interface MembershipMonitorOptions {
   readonly control: Pick<NodeControl, 'clock' | 'closing' | 'info' | 'onEvent' | 'query'>;

@@ -14,7 +14,7 @@ import type { StoredSegment } from './index-file.js';
 import { loadIndex } from './load-segment.js';
 import type { LogDisk } from './log-disk.js';
 import type { LogStore } from './log-store.js';
-import { CacheItem, MAX_ATTEMPTS, ReadCache, type Reading } from './read-cache.js';
+import { CacheItem, MAX_ATTEMPTS, READ_STALL_MS, ReadCache, type Reading } from './read-cache.js';
 import {
   findRecordEnd,
   MessageRecord,
@@ -40,6 +40,7 @@ const PAGE_OVERHEAD_BYTES = 1_024;
 const READ_AHEAD_PAGES = 3;
 /** Time after which a page with a read error is read again. */
 const REREAD_DELAY_MS = 5_000;
+const READ_STALL_WARNING = `the disk has not completed a read for ${READ_STALL_MS / 1_000} s, so this node no longer offers its older messages to other nodes; check the disk and the limit on open files`;
 
 /** The saved records that start within one aligned range of a segment. A page can be read without the index. */
 interface Page {
@@ -74,10 +75,12 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
   constructor(
     private readonly disk: LogDisk,
     private readonly store: LogStore,
-    private readonly options: Pick<NodeStorageOptions, 'clock' | 'peerOf' | 'limits' | 'onDamage'>,
+    private readonly options: Pick<NodeStorageOptions, 'clock' | 'peerOf' | 'limits' | 'onDamage' | 'onStall'>,
   ) {
     super(store.catalog);
-    this.cache = new ReadCache(cacheSizeFor(options.limits), options.clock);
+    this.cache = new ReadCache(cacheSizeFor(options.limits), options.clock, (isStalled) =>
+      options.onStall?.(isStalled ? READ_STALL_WARNING : undefined),
+    );
     this.deleted = loadDeletedKeys(store, this.start);
     const { segments } = this.catalog;
     this.damage = new DamagedRecords(disk, segments, options);
@@ -88,6 +91,10 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
         this.cache.put(this.indexItemOf(segment), segment.index as SegmentIndex);
       segment.index = undefined;
     };
+  }
+
+  get isUnreadable(): boolean {
+    return this.cache.isStalled;
   }
 
   get start(): number {

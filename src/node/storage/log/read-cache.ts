@@ -14,6 +14,8 @@ const MIN_ITEMS = 8;
 /** Time after which the reservation for a reader that has not returned ends. */
 const RESERVATION_MS = 250;
 const RETRY_DELAY_MS = 100;
+/** Duration of a load after which the log counts as unreadable. It is long because peers may then skip messages. */
+export const READ_STALL_MS = 30_000;
 /** Number of attempts after which an error that is not a shortage of resources counts as permanent. */
 export const MAX_ATTEMPTS = 3;
 
@@ -71,14 +73,22 @@ export class ReadCache {
   /** The last two items that were used. A sequential reader alternates between an index and a page. */
   private recent: readonly (CacheItem | undefined)[] = [];
   private isTurnOfPeers = false;
-  private loadCount = 0;
+  /** For each running load, the function that cancels its stall timer. */
+  private readonly loads = new Map<CacheItem, () => void>();
+  private readonly stalled = new Set<CacheItem>();
   private cancelRetry: (() => void) | undefined;
   private isClosed = false;
 
   constructor(
     readonly capacity: number,
     private readonly clock: Pick<StorageClock, 'now' | 'after'>,
+    private readonly onStall?: (isStalled: boolean) => void,
   ) {}
+
+  /** Whether a load has been running for `READ_STALL_MS`. */
+  get isStalled(): boolean {
+    return this.stalled.size > 0;
+  }
 
   /** Returns the value of an item if it is loaded, and marks the item as used. */
   use<T>(item: CacheItem<T>): T | undefined {
@@ -136,6 +146,7 @@ export class ReadCache {
   close(): void {
     this.isClosed = true;
     this.cancelRetry?.();
+    for (const cancel of this.loads.values()) cancel();
   }
 
   private dequeue(item: CacheItem, state: CacheItem['state']): void {
@@ -146,14 +157,21 @@ export class ReadCache {
 
   private startLoads(): void {
     const { client, peer } = this.queues;
-    while (this.loadCount < MAX_CONCURRENT_LOADS && client.size + peer.size > 0 && !this.isClosed) {
+    while (this.loads.size < MAX_CONCURRENT_LOADS && client.size + peer.size > 0 && !this.isClosed) {
       if (this.countReservedBytes() > this.capacity / 2) return this.retryLater();
       this.isTurnOfPeers = client.size === 0 || (peer.size > 0 && !this.isTurnOfPeers);
       const item = (this.isTurnOfPeers ? peer : client).values().next().value as CacheItem;
       this.dequeue(item, 'loading');
-      this.loadCount++;
+      this.loads.set(
+        item,
+        this.clock.after(READ_STALL_MS, () => this.markStalled(item)),
+      );
       this.resume(item, item.source.load(), null);
     }
+  }
+
+  private markStalled(item: CacheItem): void {
+    if (this.stalled.add(item).size === 1) this.onStall?.(true);
   }
 
   private countReservedBytes(): number {
@@ -188,7 +206,9 @@ export class ReadCache {
       return file.readInBackground(at, target, (result) => this.resume(item, reading, result));
     }
     if (isWanted) this.put(item, step.value);
-    this.loadCount--;
+    this.loads.get(item)?.();
+    this.loads.delete(item);
+    if (this.stalled.delete(item) && !this.isStalled) this.onStall?.(false);
     this.startLoads();
   }
 

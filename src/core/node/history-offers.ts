@@ -1,0 +1,45 @@
+// Remembers which neighbors have offered rumors that this node is missing (H3 in docs/reference/protocol.md).
+//
+// An overloaded neighbor answers late and may lose its link, so an offer has no timeout. It stands until the neighbor
+// replaces it or is no longer alive.
+
+import { setBounded } from '../collections.js';
+import type { NodeComponents } from '../delivery/components.js';
+import type { Overlay } from '../membership/overlay.js';
+import { LIMITS } from '../protocol/limits.js';
+import type { HistoryRange } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+
+export interface Offer extends HistoryRange {
+  readonly peer: Peer;
+  /** The neighbor's epoch, if the neighbor is a member. */
+  readonly epoch: string | undefined;
+}
+
+/** The latest offer of each trusted neighbor, for the origins that a node has waited for. */
+export class HistoryOffers {
+  private readonly byOrigin = new Map<string, readonly Offer[]>();
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly node: { readonly membership: { readonly overlay: Overlay } | undefined },
+  ) {}
+
+  record(range: HistoryRange, peer: Peer): void {
+    const epoch = this.node.membership?.overlay.memberAt(peer)?.epoch;
+    const others = this.list(range.origin).filter((offer) => offer.peer !== peer && !(epoch && offer.epoch === epoch));
+    setBounded(this.byOrigin, range.origin, [...others, { ...range, peer, epoch }], LIMITS.historyWaits);
+  }
+
+  /** Returns the offers of live nodes that include or follow this node's next ID. */
+  list(origin: string): readonly Offer[] {
+    const nextId = this.parts.rumors.nextIdOf(origin);
+    return this.byOrigin.get(origin)?.filter((offer) => offer.nextId > nextId && this.isAlive(offer)) ?? [];
+  }
+
+  private isAlive({ peer, epoch }: Offer): boolean {
+    if (epoch === undefined) return this.parts.peers.isReachable(peer);
+    const overlay = this.node.membership?.overlay;
+    return (overlay?.neighborOf(epoch) ?? overlay?.findLinkCandidate(epoch)) !== undefined;
+  }
+}

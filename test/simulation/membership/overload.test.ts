@@ -1,0 +1,37 @@
+// Simulates joiners in clusters whose members are slow or cannot read their disks.
+
+import { expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import { settings } from '../../../src/core/protocol/settings.js';
+import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
+import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import { linksBetween } from '../../support/graphs.js';
+
+test('a joiner names a member whose disk is stuck, and skips only when that member withdraws its offer', async () => {
+  const disk = { ...RELIABLE_DISK };
+  const faults = new ActiveFaults(new Random(1), ['n0', 'n1'], []);
+  const network = EmulatedEngine.open({
+    seed: 1,
+    cluster: 'default',
+    membership: { seeds: ['n0'] },
+    settings: settings({ maxLogEntries: 8 }),
+    strategy: BUILT_IN_STRATEGIES.tree,
+    nodes: [{ name: 'n0' }, { name: 'n1' }],
+    links: linksBetween(2, []),
+    behavior: faults,
+    storage: RELIABLE_DISK,
+    diskBehaviorOf: (node) => (node === 0 ? { ...RELIABLE_DISK, retentionSize: 8_000 } : disk),
+  });
+  const wait = (ms: number) => network.time.until(() => false, ms);
+  for (let id = 1; id <= 50; id++) await Promise.all([network.publish(0, 'x'.repeat(1_000)), wait(200)]);
+  disk.readLatency = 3_600_000;
+  faults.addNode('n2');
+  const joiner = network.node(await network.add({ name: 'n2' }));
+  await wait(28_000);
+  expect([joiner.log.next, joiner.listStalls()]).toMatchObject([0, [{ awaited: 'n1', cause: 'not-received' }]]);
+  await wait(10_000);
+  expect(joiner.vector()).toEqual(network.vector(0));
+  await network.close();
+});
