@@ -150,6 +150,11 @@ export class Delivery {
     this.sender.streams?.get(from)?.onReport(report);
   }
 
+  /** See `StreamReceiver.onWithdrawn`. */
+  onWithdrawn(origin: string, from: Peer): void {
+    this.streamReceiver?.onWithdrawn(origin, from);
+  }
+
   /** See `StreamReceiver.isSupplied`. */
   isSupplied(origin: string): boolean {
     return this.streamReceiver?.isSupplied(origin) === true;

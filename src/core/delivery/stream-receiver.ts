@@ -77,6 +77,14 @@ export class StreamReceiver {
     context.outbox.send({ kind: 'checkpointReport', number, entries: answers }, from);
   }
 
+  /**
+   * Ends the role of a supplier that has discarded this node's next rumor. It would otherwise take credit for the rumors
+   * that other neighbors send in reply to queries, and exclude their streams.
+   */
+  onWithdrawn(origin: string, from: Peer): void {
+    if (this.suppliers.get(origin)?.peer === from) this.suppliers.delete(origin);
+  }
+
   /** Returns whether a stream is delivering an origin's rumors, so that asking another neighbor would add duplicates. */
   isSupplied(origin: string): boolean {
     const supplier = this.findSupplier(origin);

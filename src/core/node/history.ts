@@ -308,6 +308,7 @@ export class History implements Timer {
     const earlier = this.waits.get(range.origin);
     if (!describes(range, Math.max(nextId, earlier?.wantedId ?? 0))) return;
     if (this.isTrusted(from)) this.offers.record(range, from);
+    if (range.firstId > nextId) this.node.delivery.onWithdrawn(range.origin, from);
     // A wait that is over must not absorb the offer for the neighbor's next hole.
     const isNextHole =
       range.wantedId === nextId && range.firstId > Math.max(nextId, earlier?.answers.get(from)?.firstId ?? 0);

@@ -8,6 +8,7 @@ import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-e
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import { linksBetween } from '../../support/graphs.js';
+import { EmulatedCluster } from './emulated-cluster.js';
 
 test('a joiner names a member whose disk is stuck, and skips only when that member withdraws its offer', async () => {
   const disk = { ...RELIABLE_DISK };
@@ -34,4 +35,30 @@ test('a joiner names a member whose disk is stuck, and skips only when that memb
   await wait(10_000);
   expect(joiner.vector()).toEqual(network.vector(0));
   await network.close();
+});
+
+test('a joiner catches up quickly after retention has overtaken its supplier', { tags: ['slow'] }, async () => {
+  const cluster = new EmulatedCluster({ seed: 9, nodes: 1, settings: { maxLogEntries: 1_600 } });
+  const { network, faults } = cluster;
+  const publish = (rounds: number, count: number): void => {
+    for (let round = 0; round < rounds; round++) {
+      for (let left = count; left > 0 && !network.node(0).hasFullBacklog; left--)
+        network.act(0, (node) => node.publish('x'.repeat(1_000)));
+      cluster.run(100);
+    }
+  };
+  await network.add({ name: 'n1', settings: { maxLogEntries: 1_200 } });
+  faults.addNode('n1');
+  cluster.run(3_000);
+  publish(20, 50);
+  faults.addNode('n2');
+  await network.add({ name: 'n2' });
+  const slowdown = faults.add({
+    on: { links: 'into', groups: [['n2']] },
+    fault: { kind: 'slow', delay: 0, packetsPerSecond: 100, queuePackets: 30 },
+  });
+  publish(112, 15);
+  faults.remove(slowdown);
+  cluster.run(6_000);
+  expect(network.vector(2)).toEqual(network.vector(0));
 });
