@@ -12,7 +12,6 @@
 // wakes the node at `nextDeadline`.
 
 import type { ProgressTracker } from './delivery/progress-tracker.js';
-import type { ReplicaTracker } from './delivery/replica-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
@@ -390,11 +389,6 @@ export class Node {
     return this.broadcast.progress;
   }
 
-  /** Tracks which neighbors have stored this node's rumors. Tracking starts with the first access. */
-  get replication(): ReplicaTracker {
-    return this.broadcast.replication;
-  }
-
   /** The services for private messages, search and file sharing, which are created on first access. */
   get services(): UnicastServices {
     this.unicastServices ??= new UnicastServices(
@@ -527,7 +521,11 @@ export class Node {
    * IDs a previous run of this node used, or have had enough time to do so.
    */
   get areIdsFinal(): boolean {
-    return this.isSettled && (this.parts.mode.areIdsFinal || this.replication.reportCount >= this.neighbors.length);
+    const { broadcast, parts } = this;
+    return (
+      this.isSettled &&
+      (parts.mode.areIdsFinal || (broadcast.progressTracker?.reportCount ?? 0) >= this.neighbors.length)
+    );
   }
 
   /** Number of this node's stored messages that no reachable neighbor is known to have. */
@@ -552,7 +550,7 @@ export class Node {
 
   /** Counter that changes whenever the replica counts or a watched backlog may have changed. */
   get replicationVersion(): number {
-    return (this.broadcast.replicaTracker?.version ?? 0) + (this.broadcast.progressTracker?.version ?? 0);
+    return this.broadcast.progressTracker?.version ?? 0;
   }
 
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */

@@ -242,6 +242,17 @@ export const GOSSIP_SCHEMA = {
   Checkpoint: {
     1: ['number', 'uint53'],
     2: ['entries', 'CheckpointEntry'],
+    8: ['progress', 'ProgressMessage'],
+  },
+  ProgressMessage: {
+    1: ['origins', 'ProgressEntry'],
+    2: ['holder', 'text'],
+  },
+  ProgressEntry: {
+    1: ['origin', 'text'],
+    2: ['next_id', 'uint32'],
+    3: ['saved', 'MessageRange'],
+    4: ['retained', 'IdRange'],
   },
   CheckpointEntry: {
     1: ['origin', 'text'],

@@ -14,6 +14,8 @@ import {
   dataRequest,
   type IdRange,
   type PrivateMessage,
+  type ProgressEntry,
+  type ProgressMessage,
   privateMessage,
   type RouteAck,
   type RouteHeader,
@@ -22,6 +24,7 @@ import {
   routeAck,
   routeReply,
   routeRequest,
+  type SavedRange,
   type SearchReply,
   type SearchRequest,
   type SearchResult,
@@ -237,10 +240,30 @@ const CHECKPOINT_ENTRY = new MessageFormat<CheckpointEntry>(
   { origin: name(1), nextId: uint32(2), ranges: repeated(message(3, ID_RANGE)), isRefused: bool(4) },
 );
 
+const SAVED_RANGE = new MessageFormat<SavedRange>(
+  { firstId: 0, lastId: 0, digest: 0 },
+  { firstId: uint32(2), lastId: uint32(3), digest: uint53(4) },
+);
+
+const PROGRESS_ENTRY = new MessageFormat<ProgressEntry>(
+  { origin: '', nextId: 0, saved: [] },
+  {
+    origin: name(1),
+    nextId: omitDefault(uint32(2)),
+    saved: repeated(message(3, SAVED_RANGE)),
+    retained: optional(message(4, ID_RANGE)),
+  },
+);
+
+const PROGRESS = new MessageFormat<ProgressMessage>(
+  { origins: [], holder: '' },
+  { origins: repeated(message(1, PROGRESS_ENTRY)), holder: omitDefault(name(2)) },
+);
+
 const checkpointFormat = (kind: Checkpoint['kind']): MessageFormat<Checkpoint> =>
   new MessageFormat<Checkpoint>(
     { kind, number: 0, entries: [] },
-    { number: uint53(1), entries: repeated(message(2, CHECKPOINT_ENTRY)) },
+    { number: uint53(1), entries: repeated(message(2, CHECKPOINT_ENTRY)), progress: optional(message(8, PROGRESS)) },
   );
 
 export const CHECKPOINT_FORMAT = checkpointFormat('checkpoint');

@@ -8,7 +8,6 @@ import {
   type HistoryMessage,
   isStatusPacket,
   LISTED_ORIGINS,
-  type MessageRange,
   type Packet,
   type RangeFingerprint,
   type Status,
@@ -46,18 +45,11 @@ const RESPONSE = 0xa0;
 const FINGERPRINTS = 0xaa;
 const NAME = 0xb2;
 const WANTS_NAME = 0xb8;
-const RECEIPT = 0x11a;
 const HISTORY = 0xf2;
 const KNOWN = (1 << 30) | (0b1111_1111 << 16) | 0b110;
 
 /** The value of the challenge and response fields that marks a poll and its reply. It is below `MIN_CHALLENGE`. */
 const POLL = 1;
-
-/** The Receipt message, which is a request if it names no holder. */
-interface Receipt {
-  readonly ranges: readonly MessageRange[];
-  readonly holder?: string | undefined;
-}
 
 const IDENTIFIER = 0x0a;
 const NEXT_ID = 0x10;
@@ -79,7 +71,6 @@ export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
   let fingerprints: Fingerprints | undefined;
   let name: string | undefined;
   let wantsName = false;
-  let receipt: Receipt | undefined;
   let history: HistoryMessage | 'unknown' | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
@@ -93,7 +84,6 @@ export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
     else if (tag === FINGERPRINTS) fingerprints = readFingerprints(reader);
     else if (tag === NAME) name = reader.name();
     else if (tag === WANTS_NAME) wantsName = reader.uint32() !== 0;
-    else if (tag === RECEIPT) receipt = readReceipt(reader);
     else if (tag === HISTORY) history = readHistory(reader) ?? 'unknown';
     else reader.skip(tag, KNOWN);
   }
@@ -114,9 +104,6 @@ export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
   else if (response !== undefined) purposes.push({ kind: 'challengeResponse', response, status: vector });
   if (fingerprints !== undefined) purposes.push({ kind: 'fingerprints', fingerprints, status: vector });
   if (history !== undefined) purposes.push({ kind: 'history', history, status: vector });
-  if (receipt?.holder !== undefined)
-    purposes.push({ kind: 'receipt', ranges: receipt.ranges, holder: receipt.holder, status: vector });
-  else if (receipt !== undefined) purposes.push({ kind: 'receiptRequest', ranges: receipt.ranges, status: vector });
   if (purposes.length > 1) return 'bad-status';
   const content = purposes[0] ?? vector;
   return name === undefined && !wantsName ? content : { kind: 'introduction', name, wantsName, content };
@@ -189,7 +176,7 @@ export function writeStatus(packet: StatusPacket, target: Uint8Array, offset: nu
     const body = beginLengthDelimitedField(target, end, HISTORY);
     end = endLengthDelimitedField(target, body, writeHistory(content.history, target, body));
   }
-  return content.kind === 'receipt' || content.kind === 'receiptRequest' ? writeReceipt(content, target, end) : end;
+  return end;
 }
 
 function writeWant(entry: Want, target: Uint8Array, offset: number): number {
@@ -201,59 +188,6 @@ function writeWant(entry: Want, target: Uint8Array, offset: number): number {
 function writeScope(scope: StatusScope, target: Uint8Array, offset: number): number {
   if (scope.kind === 'listed') return writeUintField(target, offset, LISTED_ONLY, 1);
   return scope.kind === 'all' ? offset : STATUS_RANGE_FIELD.write(target, offset, RANGE, scope);
-}
-
-const RECEIPT_RANGES = 0x0a;
-const HOLDER = 0x12;
-const RECEIPT_KNOWN = 0b110;
-
-const RANGE_ORIGIN = 0x0a;
-const FIRST_ID = 0x10;
-const LAST_ID = 0x18;
-const DIGEST = 0x20;
-const MESSAGE_RANGE_KNOWN = 0b11110;
-
-function readReceipt(reader: ProtobufReader): Receipt {
-  const outer = reader.enter();
-  const ranges: MessageRange[] = [];
-  let holder: string | undefined;
-  while (reader.offset < reader.end) {
-    const tag = reader.tag();
-    if (tag === RECEIPT_RANGES) ranges.push(readMessageRange(reader));
-    else if (tag === HOLDER) holder = reader.name();
-    else reader.skip(tag, RECEIPT_KNOWN);
-  }
-  reader.leave(outer);
-  return { ranges, holder };
-}
-
-function readMessageRange(reader: ProtobufReader): MessageRange {
-  const outer = reader.enter();
-  const range = { origin: '', firstId: 0, lastId: 0, digest: 0 };
-  while (reader.offset < reader.end) {
-    const tag = reader.tag();
-    if (tag === RANGE_ORIGIN) range.origin = reader.name();
-    else if (tag === FIRST_ID) range.firstId = reader.uint32();
-    else if (tag === LAST_ID) range.lastId = reader.uint32();
-    else if (tag === DIGEST) range.digest = reader.uint53();
-    else reader.skip(tag, MESSAGE_RANGE_KNOWN);
-  }
-  reader.leave(outer);
-  return range;
-}
-
-function writeReceipt({ ranges, holder }: Receipt, target: Uint8Array, offset: number): number {
-  const body = beginLengthDelimitedField(target, offset, RECEIPT);
-  let end = body;
-  for (const { origin, firstId, lastId, digest } of ranges) {
-    const rangeBody = beginLengthDelimitedField(target, end, RECEIPT_RANGES);
-    end = writeTextField(target, rangeBody, RANGE_ORIGIN, origin);
-    end = writeUintField(target, end, FIRST_ID, firstId);
-    end = writeUintField(target, end, LAST_ID, lastId);
-    end = endLengthDelimitedField(target, rangeBody, writeUintField(target, end, DIGEST, digest));
-  }
-  if (holder !== undefined) end = writeTextField(target, end, HOLDER, holder);
-  return endLengthDelimitedField(target, body, end);
 }
 
 const SALT = 0x08;

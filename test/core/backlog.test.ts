@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import {
   ALL_ORIGINS,
   Capability,
-  historyPacket,
+  type Packet,
   STANDARD_CAPABILITIES,
   status,
   want,
@@ -16,6 +16,10 @@ const [a, b] = [peer(1), peer(2)];
 
 function texts(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `message ${index + 1}`);
+}
+
+function queriesOf(harness: NodeHarness) {
+  return harness.takePackets('checkpoint').filter(({ packet }) => packet.progress !== undefined);
 }
 
 /** Returns a node with a log of 20 entries whose two neighbors are reachable course nodes. */
@@ -43,31 +47,33 @@ describe('ProgressTracker', () => {
     expect(harness.publish('second').node.backlogCount).toBe(1);
   });
 
-  test('polls only while a watch is open, and then tracks the origins of other nodes', () => {
+  test('sends queries only while a watch is open, and then tracks the origins of other nodes', () => {
     const report = (nextId: number) => status([want('Ann', nextId)], ALL_ORIGINS, STANDARD_CAPABILITIES);
     const harness = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
     const { progress } = harness.node;
     harness.receive(a, report(1), rumorOrRoute('Ann', 1, 'x'), rumorOrRoute('Ann', 2, 'y'));
-    expect(harness.wait(500).takePackets('poll')).toEqual([]);
+    expect(queriesOf(harness.wait(500))).toEqual([]);
     const watch = harness.run(() => progress.watch('all'));
-    expect(harness.wait(1).takePackets('poll')).toMatchObject([
-      { to: a, packet: { status: { want: [want('Ann', 3)] } } },
+    expect(queriesOf(harness.wait(1))).toMatchObject([
+      { to: a, packet: { progress: { origins: [{ origin: 'Ann' }] } } },
     ]);
     harness.receive(a, report(2));
-    expect(harness.wait(100).takePackets('poll')).toHaveLength(1);
-    expect(harness.receive(a, report(3)).wait(100).takePackets('poll')).toEqual([]);
+    expect(queriesOf(harness.wait(100))).toHaveLength(1);
+    expect(queriesOf(harness.receive(a, report(3)).wait(100))).toEqual([]);
     harness.receive(a, report(2));
     expect(harness.node.backlogCount).toBe(0);
     watch.cancel();
-    expect(harness.wait(500).takePackets('poll')).toEqual([]);
+    expect(queriesOf(harness.wait(500))).toEqual([]);
   });
 });
 
 describe('a neighbor that has skipped rumors', () => {
   const WITH_GAPS = STANDARD_CAPABILITIES | Capability.gaps;
   const report = (nextId: number, bits: number) => status([want('Me', nextId)], ALL_ORIGINS, bits);
-  const offer = (firstId: number, nextId: number) =>
-    historyPacket('offer', [{ origin: 'Me', firstId, nextId, publishedAt: undefined }], WITH_GAPS);
+  const offer = (firstId: number, nextId: number): Packet => {
+    const origins = [{ origin: 'Me', nextId, saved: [], retained: { from: firstId, to: nextId } }];
+    return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, holder: 'Bob' } };
+  };
 
   /** Returns a node with 10 messages. Neighbor `a` has the first two, and `b` reports all of them but has gaps. */
   function openWithGaps(): NodeHarness {
@@ -79,7 +85,7 @@ describe('a neighbor that has skipped rumors', () => {
 
   test('is asked for its history, and counts only for the IDs that it offers', () => {
     const harness = openWithGaps();
-    expect(harness.takePackets('history')).toMatchObject([{ to: b, packet: { history: { kind: 'query' } } }]);
+    expect(queriesOf(harness)).toMatchObject([{ to: b, packet: { progress: { origins: [{ origin: 'Me' }] } } }]);
     expect(harness.node.backlogCount).toBe(8);
     expect(harness.receive(b, offer(7, 11)).node.backlogCount).toBe(8);
     expect(harness.receive(a, report(7, STANDARD_CAPABILITIES)).node.backlogCount).toBe(0);

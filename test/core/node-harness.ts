@@ -201,10 +201,10 @@ export class NodeHarness {
   }
 
   /** Returns the packets of one kind sent since the last call, without introductions, and discards all others. */
-  takePackets<K extends Packet['kind']>(kind: K): readonly SentPacket<Extract<Packet, { kind: K }>>[] {
+  takePackets<K extends Packet['kind']>(kind: K): readonly SentPacket<Packet & { kind: K }>[] {
     return this.takeSent()
       .map(({ packet, to }): SentPacket => ({ packet: packet.kind === 'introduction' ? packet.content : packet, to }))
-      .filter((sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind);
+      .filter((sent): sent is SentPacket<Packet & { kind: K }> => sent.packet.kind === kind);
   }
 
   /** Returns the events of the given kinds since the last call and discards all other events. */

@@ -311,7 +311,7 @@ describe('the anti-amplification limit', () => {
 
 test('unvalidated and removed peers do not count as replicas of a message', () => {
   const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
-  const replicas = node.node.replication.request({ origin: 'Me', firstId: 1, lastId: 1, digest: 0 });
+  const replicas = node.node.progress.requestReplicas({ origin: 'Me', firstId: 1, lastId: 1, digest: 0 });
   node.receive(b, vector('Me', 2));
   expect(replicas.count()).toBe(0);
   node.receive(a, vector('Me', 2));

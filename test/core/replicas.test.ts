@@ -1,13 +1,12 @@
-// Tests receipts and replica counts (X26 to X28 in docs/reference/protocol.md).
+// Tests confirmations and replica counts (X26 to X28 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { rangeDigest } from '../../src/core/delivery/receipt-issuer.js';
+import { rangeDigest } from '../../src/core/delivery/progress-reporter.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   ALL_ORIGINS,
   Capability,
-  LISTED_ORIGINS,
   type MessageRange,
   type Packet,
   status,
@@ -26,39 +25,47 @@ const range: MessageRange = {
   digest: rangeDigest(createContent('x'), createContent('z')),
 };
 
-function receipt(holder?: string, ranges = [range]): Packet {
-  const fields = { ranges, status: status([], LISTED_ORIGINS, CAPABILITIES) };
-  return holder === undefined ? { kind: 'receiptRequest', ...fields } : { kind: 'receipt', holder, ...fields };
+function query(saved = [range]): Packet {
+  const progress = { origins: [{ origin: 'Ann', nextId: 0, saved }], holder: '' };
+  return { kind: 'checkpoint', number: 1, entries: [], progress };
 }
 
-describe('ReceiptIssuer', () => {
+function report(holder: string, saved = [range], number = 1): Packet {
+  const progress = { origins: [{ origin: 'Ann', nextId: 4, saved }], holder };
+  return { kind: 'checkpointReport', number, entries: [], progress };
+}
+
+describe('ProgressReporter', () => {
   const open = (storage?: FakeDurableLog) =>
     new NodeHarness({ peers: [a], settings: { extensions: 1 }, ...(storage && { storage }) });
   const messages = (...texts: string[]) => texts.map((text, at) => rumorOrRoute('Ann', at + 1, text));
-  const receiptsOf = (node: NodeHarness) =>
-    node.takePackets('receipt').map(({ packet: { ranges, holder } }) => ({ ranges, holder }));
+  const confirmationsOf = (node: NodeHarness) =>
+    node
+      .takePackets('checkpointReport')
+      .map(({ packet: { progress } }) => ({ ranges: progress?.origins[0]?.saved, holder: progress?.holder }))
+      .filter(({ ranges }) => ranges?.length !== 0);
 
   test('a node without a disk confirms the messages that it has in memory', () => {
-    const node = open().receive(a, ...messages('x', 'y', 'z'), receipt());
-    expect(receiptsOf(node)).toEqual([{ ranges: [range], holder: 'Me' }]);
+    const node = open().receive(a, ...messages('x', 'y', 'z'), query());
+    expect(confirmationsOf(node)).toEqual([{ ranges: [range], holder: 'Me' }]);
   });
 
   test('a node confirms messages only after they are durable', () => {
     const log = new FakeDurableLog();
-    const node = open(log).receive(a, ...messages('x', 'y', 'z'), receipt());
-    expect(receiptsOf(node)).toEqual([]);
+    const node = open(log).receive(a, ...messages('x', 'y', 'z'), query());
+    expect(confirmationsOf(node)).toEqual([]);
     log.sync();
-    expect(receiptsOf(node)).toHaveLength(1);
+    expect(confirmationsOf(node)).toHaveLength(1);
   });
 
   test('a node with a full disk confirms nothing until it has written the messages', () => {
     const log = new FakeDurableLog();
     log.full = new PeersterError('DISK_FAILED', 'full');
-    const node = open(log).receive(a, ...messages('x', 'y', 'z'), receipt());
-    expect([receiptsOf(node), dropsOf(node)]).toEqual([[], ['busy']]);
+    const node = open(log).receive(a, ...messages('x', 'y', 'z'), query());
+    expect(node.takePackets('checkpointReport')).toMatchObject([{ packet: report('Me', []) }]);
     log.full = undefined;
     log.sync();
-    expect(receiptsOf(node.receive(a, receipt()))).toHaveLength(1);
+    expect(confirmationsOf(node.receive(a, query()))).toHaveLength(1);
   });
 
   test.each([
@@ -66,74 +73,111 @@ describe('ReceiptIssuer', () => {
     ['another message under the same ID', messages('old', 'y', 'z')],
     ['a route rumor in place of a message', messages('x', 'y', '')],
   ])('a node that has %s does not confirm', (_, rumors) => {
-    expect(receiptsOf(open().receive(a, ...rumors, receipt()))).toEqual([]);
+    expect(confirmationsOf(open().receive(a, ...rumors, query()))).toEqual([]);
   });
 
   test.each([['skipped', { nextIds: new Map([['Ann', 3]]), entries: [rumorEntry('Ann', 3, 'z', a)] }]])(
     'a node that has %s part of a batch does not confirm it',
     (_, state) => {
-      const node = open(new FakeDurableLog(state)).receive(a, receipt());
-      expect([node.node.nextId('Ann'), receiptsOf(node)]).toEqual([4, []]);
+      const node = open(new FakeDurableLog(state)).receive(a, query());
+      expect([node.node.nextId('Ann'), confirmationsOf(node)]).toEqual([4, []]);
     },
   );
 
   test('a node does not confirm a batch with a damaged record', () => {
     const node = open().receive(a, ...messages('x', 'y', 'z'));
     node.node.rumors.setDamaged('Ann', 2, true);
-    expect(receiptsOf(node.receive(a, receipt()))).toEqual([]);
+    expect(confirmationsOf(node.receive(a, query()))).toEqual([]);
   });
 
-  test('a node drops malformed receipts', () => {
+  test('a node drops malformed confirmations', () => {
     const node = open().receive(
       a,
-      receipt(''),
-      receipt(undefined, [{ ...range, firstId: 4 }]),
-      receipt(
-        undefined,
-        Array.from({ length: 17 }, () => range),
-      ),
+      report(''),
+      query([{ ...range, firstId: 4 }]),
+      query(Array.from({ length: 257 }, () => range)),
     );
-    expect(dropsOf(node)).toEqual(['bad-status', 'bad-status', 'bad-status']);
+    expect(dropsOf(node)).toEqual(['malformed', 'malformed', 'malformed']);
   });
 });
 
 describe('ReplicaTracker', () => {
   function open(options: NodeHarnessOptions = {}) {
     const node = new NodeHarness({ name: 'Ann', peers: [a, b], settings: { extensions: 1 }, ...options });
-    return { node, replicas: node.publish('x', 'y', 'z').run((core) => core.replication.request(range)) };
+    return { node, replicas: node.publish('x', 'y', 'z').run((core) => core.progress.requestReplicas(range)) };
   }
 
-  test("a Peerster neighbor's acknowledgment does not count, but triggers a request for a receipt", () => {
-    const { node, replicas } = open();
-    node.clear().receive(a, status([want('Ann', 4)], ALL_ORIGINS, CAPABILITIES));
-    expect(node.takeSent()).toMatchObject([
-      { to: a, packet: { content: { kind: 'receiptRequest', ranges: [range] } } },
-    ]);
+  /** Returns a node whose only neighbor has acknowledged the messages. */
+  function openAcknowledged() {
+    const node = new NodeHarness({ name: 'Ann', peers: [a], settings: { extensions: 1 } }).publish('x', 'y', 'z');
+    node.receive(a, status([want('Ann', 4)], ALL_ORIGINS, CAPABILITIES)).clear();
+    const request = () => node.run((core) => core.progress.requestReplicas({ ...range }));
+    return { node, request };
+  }
+
+  test("a Peerster neighbor's acknowledgment does not count, and its confirmation costs one query", () => {
+    const { node, request } = openAcknowledged();
+    const replicas = request();
+    node.receive(a, status([want('Ann', 4)], ALL_ORIGINS, CAPABILITIES));
     expect(replicas.count()).toBe(0);
+    expect(node.receive(a, report('Bob')).wait(250).takeSent()).toEqual([{ to: a, packet: query() }]);
+    expect(replicas.count()).toBe(1);
   });
 
-  test('receipts count once per name, and never for the own name or for other messages', () => {
+  test('calls that start while a query is outstanding share the next query', () => {
+    const { node, request } = openAcknowledged();
+    const calls = Array.from({ length: 50 }, request);
+    expect(node.wait(50).takePackets('checkpoint')).toHaveLength(1);
+    const [next, ...others] = node.receive(a, report('Bob', [])).takePackets('checkpoint');
+    expect([next?.packet.progress?.origins[0]?.saved.length, others]).toEqual([50, []]);
+    node.receive(a, report('Bob', [range], 2));
+    expect(calls.every((call) => call.count() === 1)).toBe(true);
+  });
+
+  test.each([false, true])('queries back off while they bring no progress (answered: %s)', (isAnswered) => {
+    const { node, request } = openAcknowledged();
+    request();
+    const sentAt: number[] = [];
+    for (let time = 0; time < 3_000; time += 100, node.wait(100))
+      for (const { packet } of node.takePackets('checkpoint')) {
+        sentAt.push(time);
+        if (isAnswered) node.receive(a, report('Bob', [], packet.number));
+      }
+    expect(sentAt).toEqual([0, 100, 300, 700, 1_500, 2_500]);
+  });
+
+  test('a confirmation is renewed before it expires while the call waits', () => {
+    const { node, request } = openAcknowledged();
+    const replicas = request();
+    for (let time = 0; time < 3_000; time += 100) {
+      for (const { packet } of node.takePackets('checkpoint')) node.receive(a, report('Bob', [range], packet.number));
+      node.wait(100);
+      expect(replicas.count()).toBe(1);
+    }
+  });
+
+  test('confirmations count once per name, and never for the own name or for other messages', () => {
     const { node, replicas } = open();
-    node.receive(a, receipt('Bob')).receive(b, receipt('Bob'));
-    node.receive(c, receipt('Ann'), receipt('Cat', [{ ...range, digest: 1 }]));
+    node.receive(a, report('Bob')).receive(b, report('Bob'));
+    node.receive(c, report('Ann'), report('Cat', [{ ...range, digest: 1 }]));
     expect(replicas.count()).toBe(1);
-    node.receive(c, receipt('Cat'));
+    node.receive(c, report('Cat'));
     expect(replicas.count()).toBe(2);
   });
 
-  test('a neighbor stops counting when it restarts without the messages or stops renewing its receipt', () => {
+  test('a neighbor stops counting when it restarts without the messages or stops renewing its confirmation', () => {
     const { node, replicas } = open();
-    node.receive(a, receipt('Bob')).receive(b, receipt('Cat'));
+    node.receive(a, report('Bob')).receive(b, report('Cat'));
     node.receive(a, status([], ALL_ORIGINS, CAPABILITIES));
     expect(replicas.count()).toBe(1);
     node.wait(1_001);
     expect(replicas.count()).toBe(0);
   });
 
-  test('course nodes count once per port and are never asked for receipts', () => {
+  test('course nodes count once per port and are never asked for confirmations', () => {
     const { node, replicas } = open();
     for (const from of [a, { host: '10.0.0.2', port: a.port }, b]) node.receive(from, vector('Ann', 4));
     expect(replicas.count()).toBe(2);
-    expect(node.wait(500).takePackets('receiptRequest')).toEqual([]);
+    expect(node.wait(500).takePackets('checkpoint')).toEqual([]);
   });
 });

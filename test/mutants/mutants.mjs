@@ -88,8 +88,8 @@ export const MUTANTS = [
 
   // Durability.
   {
-    name: 'receipt-precedes-sync',
-    file: 'src/core/delivery/receipt-issuer.ts',
+    name: 'confirmation-precedes-sync',
+    file: 'src/core/delivery/progress-reporter.ts',
     find: 'durable.persistedEnd >= next',
     replace: 'next >= 0',
     testFile: 'test/core/replicas.test.ts',
@@ -123,11 +123,11 @@ export const MUTANTS = [
     testFile: 'test/node/storage/log/log-directory.test.ts',
   },
   {
-    name: 'removed-peer-counts-as-replica',
+    name: 'restarted-peer-counts-as-replica',
     file: 'src/core/delivery/replica-tracker.ts',
-    find: 'confirmations.delete(peer);',
-    replace: '',
-    testFile: 'test/core/peers.test.ts',
+    find: 'progress.saved?.delete(range);',
+    replace: 'continue;',
+    testFile: 'test/core/replicas.test.ts',
   },
   {
     name: 'only-copy-is-evicted-from-memory',

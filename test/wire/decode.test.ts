@@ -272,8 +272,6 @@ describe('the purposes of a StatusPacket', () => {
     ['challengeResponse', 'a00102'],
     ['fingerprints', 'aa0100'],
     ['history', 'f20100'],
-    ['receiptRequest', '9a0200'],
-    ['receipt', '9a0203120141'],
   ] as const;
 
   test.each(PURPOSES)('decode returns a %s packet with the version vector that a course node sees', (kind, hex) => {

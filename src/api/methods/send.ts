@@ -5,8 +5,8 @@
 // messages. The messages therefore get consecutive IDs, and a rejected request has no effect.
 
 import type { CallContext } from 'nice-grpc-common';
-import { rangeDigest } from '../../core/delivery/receipt-issuer.js';
-import type { ReplicaRequest } from '../../core/delivery/replica-tracker.js';
+import { rangeDigest } from '../../core/delivery/progress-reporter.js';
+import type { ReplicaRequest } from '../../core/delivery/progress-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node } from '../../core/node.js';
 import { type Content, contentKey, createContent, pickAttributes } from '../../core/protocol/content.js';
@@ -111,7 +111,7 @@ export class MessageSender {
       // reuse an ID, and a course node that has the older message with that ID would be counted as a replica.
       // In a cluster, also wait for enough neighbors, so that a call that fails for lack of them publishes nothing.
       const isReady = (node: Node): boolean => node.areIdsFinal && !lacksNeighbors(node, minReplicas);
-      await this.awaitReplicas(undefined, minReplicas, isReady, wait);
+      if (!this.context.control.query(isReady)) await this.awaitReplicas(undefined, minReplicas, isReady, wait);
     }
     const response = await this.publishOnce(request, wait);
     const range = {
@@ -136,7 +136,7 @@ export class MessageSender {
     wait: WaitOptions,
   ): Promise<void> {
     const { control, notifier } = this.context;
-    const replicas = control.command((node) => node.replication.request(range));
+    const replicas = control.command((node) => node.progress.requestReplicas(range));
     let isSatisfied = false;
     const check = (): boolean => control.query((node) => (isSatisfied = isDone(node, replicas)) || node.isDraining);
     await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel());

@@ -15,14 +15,13 @@ import { LIMITS } from '../protocol/limits.js';
 import { messageSize } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
-import type { Timer } from '../protocol/timers.js';
 import { MessageIndex } from '../rumors/message-index.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
-import { POLL_INTERVAL_MS, type ProgressTracker, type ProgressWatch } from './progress-tracker.js';
+import type { ProgressTracker, ProgressWatch } from './progress-tracker.js';
 
 /** Limits and protects the messages that only this node has. Created on first use to save memory. */
-export class Backlog implements Timer {
+export class Backlog {
   /** Total size of the messages that this run has published, in bytes. */
   private publishedBytes = 0;
   /**
@@ -30,8 +29,10 @@ export class Backlog implements Timer {
    * of a batch therefore count toward the backlog until a neighbor has the whole batch.
    */
   private readonly offsets = new MessageIndex();
-  /** Polls the neighbors while the log is pinned. */
+  /** Open while the log is pinned. */
   private watch: ProgressWatch | undefined;
+  /** The `ProgressTracker.version` at the last attempt to shrink a pinned log. */
+  private trimmedVersion = 0;
   /** The `MessageLog.usage` after the last publication, or 1 if that is more. One request can exceed the limits. */
   private publishedUsage = 1;
 
@@ -78,17 +79,18 @@ export class Backlog implements Timer {
   pins(own: Origin, id: number): boolean {
     const { progress } = this;
     if (id < progress.replicatedEnd(own) || !progress.hasRecipient(own)) return false;
-    const { timers, now } = this.parts.context;
     this.watch ??= progress.watch('own');
-    timers.armBy(this, now + POLL_INTERVAL_MS);
     return true;
   }
 
-  fire(): void {
+  /** Shrinks a pinned log if the neighbors' progress has changed. */
+  endIteration(): void {
+    if (this.watch === undefined || this.trimmedVersion === this.progress.version) return;
+    this.trimmedVersion = this.progress.version;
     const { log } = this.parts.rumors;
     log.trim();
     if (log.usage > 1) return;
-    this.watch?.cancel();
+    this.watch.cancel();
     this.watch = undefined;
   }
 

@@ -1,10 +1,8 @@
-// Records which rumors each neighbor has, like `tracker/progress.go` in etcd's raft. Backpressure, retention and the
-// handover before a stop all read this record. A report does not prove that a message is on the neighbor's disk, so
-// `min_replicas` asks for receipts in addition (replica-tracker.ts).
+// Keeps the `Progress` record of each neighbor current, and computes the backlog from those records.
 //
-// The tracker learns from the packets that neighbors send anyway: Statuses, acknowledgments and tree entries. It
-// normally records only this node's own origins. While a `ProgressWatch` is open, it also polls the neighbors that are
-// behind, and records every origin if the watch asks for that.
+// The tracker learns from the packets that neighbors send anyway: Statuses, checkpoint reports and tree entries. It
+// records only this node's own origins, unless a `ProgressWatch` asks for all. While callers wait for evidence that the
+// records lack, the tracker asks each neighbor in one checkpoint (X26 in docs/reference/protocol.md).
 //
 // The backlog is the set of stored messages that no reachable neighbor has. The fastest neighbor therefore determines
 // the backlog of each origin, and a slow neighbor delays nothing.
@@ -12,22 +10,34 @@
 // Invariants:
 // 1. A neighbor counts as missing a rumor until it has reported otherwise, and its latest report applies. A neighbor
 //    that restarts without its messages therefore increases the backlog again.
-// 2. The next ID of a neighbor that has skipped rumors is no evidence. Only its history offers count (X31 in
+// 2. The next ID of a neighbor that has skipped rumors is no evidence. Only the ranges in its reports count (X31 in
 //    docs/reference/protocol.md). Messages that all neighbors have skipped are not part of the backlog, because no
 //    neighbor will ever accept them.
 
 import type { Neighbor } from '../peers/neighbor.js';
+import { Progress, type ReceivedRange } from '../peers/progress.js';
 import { nodeNameOf } from '../protocol/epoch.js';
-import { LIMITS } from '../protocol/limits.js';
-import { Capability, DECLINED_ID, type HistoryMessage, type IdRange, type Status } from '../protocol/packet.js';
+import {
+  Capability,
+  DECLINED_ID,
+  type IdRange,
+  LISTED_ORIGINS,
+  MAX_CHECKPOINT_ENTRIES,
+  MAX_CHECKPOINT_RANGES,
+  type MessageRange,
+  type ProgressMessage,
+  type Status,
+  status,
+  want,
+} from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
 import type { DeclinedOrigins } from './declined-origins.js';
 import type { Delivery } from './delivery.js';
-import { historyRequest, sendHistory } from './statuses.js';
+import { RENEWAL_AGE_MS, ReplicaTracker } from './replica-tracker.js';
+import { challengeStatusFor } from './statuses.js';
 
 /** The origins that a watch covers: those under which this node has published, or all origins. */
 type ProgressScope = 'own' | 'all';
@@ -35,30 +45,41 @@ type ProgressScope = 'own' | 'all';
 /** Returns whether the rumors that a neighbor has count as replicated. */
 type PeerFilter = (peer: Peer) => boolean;
 
-/** The IDs of one origin that a neighbor has received. */
-interface Progress extends IdRange {
-  /** Whether the neighbor has stated the range explicitly. Otherwise, the range is inferred from its next ID. */
-  readonly isExplicit: boolean;
-}
-
-const NO_PROGRESS: Progress = { from: 1, to: 1, isExplicit: false };
+const NO_PROGRESS: ReceivedRange = { from: 1, to: 1, isExplicit: false };
 
 /** A caller's wait for the backlog to shrink. */
 export interface ProgressWatch {
   cancel(): void;
 }
 
-/** Tracks how far each neighbor has received each origin. Created on first use to save memory. */
+/** A caller's wait for replicas. */
+export interface ReplicaRequest extends ProgressWatch {
+  /** Returns the number of distinct neighbors that have recently confirmed the messages. */
+  count(): number;
+}
+
+/** The parts of the node that the tracker uses. */
+interface ProgressHost {
+  readonly delivery: Delivery;
+  readonly declined: DeclinedOrigins | undefined;
+  readonly strategy: { onStatus(status: Status, from: Peer): void };
+}
+
+/** Tracks what each neighbor has received and saved. Created on first use to save memory. */
 export class ProgressTracker implements Timer {
   /**
    * Counter that tells waiting callers to check again. While a watch is open, it increases when a neighbor reports
-   * progress, and after each poll because a neighbor may have become unreachable. Opening a watch increases it too.
+   * progress, and with each query because a neighbor may have become unreachable. Opening a watch increases it too.
    */
   version = 0;
-  /** For each tracked origin, the progress of each neighbor. */
-  private readonly progress = new Map<Origin, Map<Peer, Progress>>();
+  /** Exists once a caller has waited for replicas. */
+  private replicas: ReplicaTracker | undefined;
+  /** Time at which a query to some neighbor may be due. */
+  private dueAt = Number.POSITIVE_INFINITY;
   /** The open watches, by scope. */
   private readonly watches = { own: new Set<ProgressWatch>(), all: new Set<ProgressWatch>() };
+  /** Number of callers that wait for `reportCount` to grow. */
+  private statusWaitCount = 0;
   /** The filter of an open watch, which selects the neighbors that count. */
   private counts: PeerFilter | undefined;
   /** The names of this node's current origin and of the earlier epochs that it has restored from its disk. */
@@ -66,7 +87,7 @@ export class ProgressTracker implements Timer {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly node: { readonly delivery: Delivery; readonly declined: DeclinedOrigins | undefined },
+    private readonly node: ProgressHost,
   ) {
     const { context, rumors } = parts;
     const restored = rumors.origins.filter(
@@ -75,7 +96,12 @@ export class ProgressTracker implements Timer {
     this.ownNames = new Set([context.origin, ...restored.map(({ name }) => name)]);
   }
 
-  // Queries.
+  // Reading the records.
+
+  /** Number of neighbors that have reported their state and have no unknown rumors from a previous run of this node. */
+  get reportCount(): number {
+    return Array.from(this.parts.peers.neighbors).filter(({ progress }) => progress?.hasReported).length;
+  }
 
   /** Number of this node's stored messages that no reachable neighbor is known to have. */
   get backlogCount(): number {
@@ -111,9 +137,13 @@ export class ProgressTracker implements Timer {
   /** Returns the ranges of an origin that the reachable neighbors have, ordered by their first ID. */
   private listCopies(origin: Origin): readonly IdRange[] {
     const ranges: IdRange[] = [];
-    for (const peer of this.progress.get(origin)?.keys() ?? [])
-      if (this.isReachable(this.parts.peers.find(peer)) && this.counts?.(peer) !== false)
-        ranges.push(this.progressOf(peer, origin));
+    for (const neighbor of this.parts.peers.neighbors)
+      if (
+        neighbor.progress?.received.has(origin) &&
+        this.isReachable(neighbor) &&
+        this.counts?.(neighbor.peer) !== false
+      )
+        ranges.push(this.receivedBy(neighbor, origin));
     return ranges.sort((a, b) => a.from - b.from);
   }
 
@@ -122,25 +152,25 @@ export class ProgressTracker implements Timer {
     let firstId = origin.nextId;
     for (const neighbor of this.parts.peers.neighbors)
       if (this.canReceive(neighbor, origin) && !neighbor.supports(Capability.draining))
-        firstId = Math.min(firstId, this.progressOf(neighbor.peer, origin).to);
+        firstId = Math.min(firstId, this.receivedBy(neighbor, origin).to);
     return Math.max(firstId, origin.firstRetainedId);
   }
 
-  private progressOf(peer: Peer, origin: Origin): Progress {
-    if (this.node.declined?.covers(peer, origin)) return { from: 1, to: origin.nextId, isExplicit: true };
-    const progress = this.progress.get(origin)?.get(peer) ?? NO_PROGRESS;
-    return progress.isExplicit || !this.parts.peers.hasCapability(peer, Capability.gaps) ? progress : NO_PROGRESS;
+  private receivedBy(neighbor: Neighbor, origin: Origin): ReceivedRange {
+    if (this.node.declined?.covers(neighbor.peer, origin)) return { from: 1, to: origin.nextId, isExplicit: true };
+    const range = neighbor.progress?.received.get(origin) ?? NO_PROGRESS;
+    return range.isExplicit || !neighbor.supports(Capability.gaps) ? range : NO_PROGRESS;
   }
 
   /** A course node cannot skip rumors, so it accepts no more once it is missing a rumor that this node has discarded. */
   private canReceive(neighbor: Neighbor, origin: Origin): boolean {
     if (!this.isReachable(neighbor)) return false;
-    return neighbor.supports(Capability.history) || this.progressOf(neighbor.peer, origin).to >= origin.firstRetainedId;
+    return neighbor.supports(Capability.history) || this.receivedBy(neighbor, origin).to >= origin.firstRetainedId;
   }
 
-  private isReachable(neighbor: Neighbor | undefined): boolean {
+  private isReachable(neighbor: Neighbor): boolean {
     const { peers, context } = this.parts;
-    if (neighbor === undefined || peers.isUnvalidated(neighbor.peer)) return false;
+    if (peers.isUnvalidated(neighbor.peer)) return false;
     return peers.reachability(neighbor, context.now) === 'reachable';
   }
 
@@ -155,154 +185,263 @@ export class ProgressTracker implements Timer {
   }
 
   private get isWatched(): boolean {
-    return this.watches.own.size + this.watches.all.size > 0;
+    return this.watches.own.size + this.watches.all.size + this.statusWaitCount + (this.replicas?.ranges.size ?? 0) > 0;
   }
 
   // Reports from neighbors.
 
   /** Records a peer's next ID for an origin. Ignores origins that are not being tracked. */
   record(peer: Peer, name: string, nextId: number): void {
-    if (this.recordNextId(peer, name, nextId)) this.queryHistory([name], peer);
+    const origin = this.findTracked(name);
+    const neighbor = origin && this.findValidated(peer);
+    if (origin === undefined || neighbor === undefined) return;
+    // A report says nothing about rumors that this node accepts later, even if their IDs are lower.
+    const to = Math.min(nextId, origin.nextId);
+    const previous = this.receivedBy(neighbor, origin);
+    this.replicas?.onNextId(progressOf(neighbor), name, previous.to, nextId);
+    if (!neighbor.supports(Capability.gaps)) {
+      // A course node has no disk, so it loses either all rumors or none. Any other decrease is a reordered Status.
+      const isReordered = to < previous.to && to > 1 && !answersQueries(neighbor);
+      if (!isReordered) this.update(neighbor, origin, { from: 1, to, isExplicit: false });
+    } else if (to < previous.to) this.update(neighbor, origin, { ...previous, from: Math.min(previous.from, to), to });
+    else if (to > previous.to && to > this.replicatedEnd(origin)) progressOf(neighbor).isPrompted = true;
+    this.schedule(neighbor);
   }
 
   /** Records the entries of a neighbor's version vector. */
   onStatus({ want: wants, scope }: Status, from: Peer): void {
+    const { context, rumors } = this.parts;
+    const neighbor = this.findValidated(from);
+    if (neighbor === undefined) return;
     const omitted = scope.kind === 'all' ? new Set(this.originsIn(this.scope).map(({ name }) => name)) : undefined;
-    const unproven: string[] = [];
+    let ownNextId = omitted && 1;
     for (const { identifier, nextId } of wants) {
       omitted?.delete(identifier);
+      if (identifier === context.origin) ownNextId = nextId;
       // A neighbor declines an origin that it has already removed, so nothing is left to send.
       if (nextId === DECLINED_ID && scope.kind === 'listed')
-        this.recordRange(from, identifier, 1, Number.POSITIVE_INFINITY);
-      else if (this.recordNextId(from, identifier, nextId)) unproven.push(identifier);
+        this.recordRange(neighbor, identifier, { from: 1, to: Number.POSITIVE_INFINITY });
+      else this.record(from, identifier, nextId);
     }
-    for (const name of omitted ?? []) this.recordNextId(from, name, 1);
-    this.queryHistory(unproven, from);
-  }
-
-  /** Records the history offers of a neighbor that has skipped rumors. */
-  onHistory({ kind, ranges }: HistoryMessage, from: Peer): void {
-    if (kind !== 'offer' || !this.parts.peers.hasCapability(from, Capability.gaps)) return;
-    for (const { origin, firstId, nextId } of ranges) this.recordRange(from, origin, firstId, nextId);
-  }
-
-  /** Returns whether the peer may have more of the backlog, but must prove that with a history offer. */
-  private recordNextId(peer: Peer, name: string, nextId: number): boolean {
-    const { peers } = this.parts;
-    const origin = this.findTracked(name, peer);
-    if (origin === undefined) return false;
-    // A report says nothing about rumors that this node accepts later, even if their IDs are lower.
-    const to = Math.min(nextId, origin.nextId);
-    const previous = this.progressOf(peer, origin);
-    if (peers.hasCapability(peer, Capability.gaps)) {
-      if (to < previous.to) this.update(peer, origin, { ...previous, from: Math.min(previous.from, to), to });
-      return to > previous.to && to > this.replicatedEnd(origin);
+    for (const name of omitted ?? []) this.record(from, name, 1);
+    if (ownNextId !== undefined) {
+      const progress = progressOf(neighbor);
+      const isFirst = !progress.hasReported;
+      progress.hasReported = ownNextId <= rumors.nextIdOf(context.origin);
+      // A Status answers the question for a neighbor's IDs, and any query to a course node.
+      if (isFirst || !answersQueries(neighbor)) progress.onAnswer(progress.queryCount);
+      const isReplica = !answersQueries(neighbor) && this.replicas?.onCourseStatus(progress, ownNextId, from);
+      if (isReplica || (isFirst && progress.hasReported)) this.onProgress(neighbor);
     }
-    // A course node has no disk, so it loses either all rumors or none. Any other decrease is a reordered Status.
-    const isReordered = to < previous.to && to > 1 && !peers.hasCapability(peer, Capability.bundles);
-    if (!isReordered) this.update(peer, origin, { from: 1, to, isExplicit: false });
-    return false;
+    this.schedule(neighbor);
   }
 
-  private recordRange(peer: Peer, name: string, firstId: number, nextId: number): void {
-    const origin = this.findTracked(name, peer);
-    if (origin === undefined) return;
-    const previous = this.progressOf(peer, origin);
-    const to = Math.min(nextId, origin.nextId);
-    // The peer has received the rumors of an adjoining earlier range, even if it has evicted them since.
-    const from = Math.min(firstId, to, firstId <= previous.to ? previous.from : firstId);
-    this.update(peer, origin, { from, to, isExplicit: true });
+  /** Records the answer to a query, and sends the rumors that the neighbor is missing. */
+  onReport(number: number, { origins, holder }: ProgressMessage, from: Peer): void {
+    const neighbor = this.findValidated(from);
+    if (neighbor === undefined) return;
+    const progress = progressOf(neighbor);
+    const { version } = this;
+    const { isPrompted } = progress;
+    progress.onAnswer(number);
+    for (const entry of origins) {
+      if (entry.retained !== undefined) this.parts.peers.addCapability(from, Capability.gaps);
+      this.record(from, entry.origin, entry.nextId);
+      if (entry.retained !== undefined) this.recordRange(neighbor, entry.origin, entry.retained);
+      if (this.replicas?.onReport(progress, entry, holder)) this.onProgress(neighbor);
+    }
+    // An answer prompts the next query only if it shows progress, and more may be waiting than the query had room for.
+    const mayHaveMore = origins.length >= MAX_CHECKPOINT_ENTRIES || origins.some(({ saved }) => saved.length > 0);
+    progress.isPrompted = isPrompted || (mayHaveMore && this.version > version);
+    this.schedule(neighbor);
+    const wants = origins.map(({ origin, nextId }) => want(origin, nextId));
+    this.node.strategy.onStatus(status(wants, LISTED_ORIGINS, neighbor.capabilities), from);
   }
 
-  private findTracked(name: string, reporter: Peer): Origin | undefined {
-    const { peers, rumors } = this.parts;
-    const isTracked = this.ownNames.has(name) || this.scope === 'all';
-    return isTracked && peers.isValidated(reporter) ? rumors.find(name) : undefined;
-  }
-
-  private update(peer: Peer, origin: Origin, progress: Progress): void {
-    if (this.isWatched && progress.to > this.progressOf(peer, origin).to) this.version++;
-    let byPeer = this.progress.get(origin);
-    if (byPeer === undefined) this.progress.set(origin, (byPeer = new Map()));
-    byPeer.set(peer, progress);
-  }
-
-  /** Asks a peer for its history offers. The query names the highest ID, so that the peer sends no rumors. */
-  private queryHistory(names: readonly string[], peer: Peer): void {
-    const requests = names.map((origin) => historyRequest(origin, LIMITS.maxRumorId));
-    sendHistory(this.parts, 'query', requests, peer);
-  }
-
-  /** Polls a neighbor about the backlog, if there is one, because fingerprints do not show which rumors it has. */
+  /** Asks a neighbor about the backlog, if there is one, because fingerprints do not show which rumors it has. */
   onFingerprints(from: Peer): void {
-    const behind = this.listBehind('own');
-    if (behind.length > 0) this.poll(behind, from);
-  }
-
-  removePeer(peer: Peer): void {
-    for (const byPeer of this.progress.values()) byPeer.delete(peer);
+    const neighbor = this.findValidated(from);
+    if (neighbor === undefined || this.listBehind('own').length === 0) return;
+    progressOf(neighbor).isPrompted = true;
+    this.schedule(neighbor);
   }
 
   removeOrigin(origin: Origin): void {
-    this.progress.delete(origin);
+    for (const { progress } of this.parts.peers.neighbors) progress?.received.delete(origin);
   }
 
-  // Polling.
+  private recordRange(neighbor: Neighbor, name: string, range: IdRange): void {
+    const origin = this.findTracked(name);
+    if (origin === undefined) return;
+    const previous = this.receivedBy(neighbor, origin);
+    const to = Math.min(range.to, origin.nextId);
+    // The peer has received the rumors of an adjoining earlier range, even if it has evicted them since.
+    const from = Math.min(range.from, to, range.from <= previous.to ? previous.from : range.from);
+    this.update(neighbor, origin, { from, to, isExplicit: true });
+  }
+
+  private findTracked(name: string): Origin | undefined {
+    return this.ownNames.has(name) || this.scope === 'all' ? this.parts.rumors.find(name) : undefined;
+  }
+
+  private findValidated(peer: Peer): Neighbor | undefined {
+    return this.parts.peers.isUnvalidated(peer) ? undefined : this.parts.peers.find(peer);
+  }
+
+  private update(neighbor: Neighbor, origin: Origin, range: ReceivedRange): void {
+    if (range.to > this.receivedBy(neighbor, origin).to) this.onProgress(neighbor);
+    progressOf(neighbor).received.set(origin, range);
+  }
+
+  private onProgress(neighbor: Neighbor): void {
+    if (!this.isWatched) return;
+    this.version++;
+    progressOf(neighbor).resetBackoff(this.parts.context.now + MIN_QUERY_TIMEOUT_MS);
+  }
+
+  // Waiting for evidence.
 
   /**
-   * Polls the neighbors about the backlog until the watch is canceled. Each reply also makes this node send the rumors
+   * Asks the neighbors about the backlog until the watch is canceled. Each answer also makes this node send the rumors
    * that the neighbor is missing, regardless of the dissemination strategy.
    *
-   * @param counts Excludes neighbors from all queries while the watch is open.
+   * @param counts Excludes neighbors from the backlog computations while the watch is open.
    */
   watch(scope: ProgressScope, counts?: PeerFilter): ProgressWatch {
-    const { timers, now } = this.parts.context;
     const cancel = (): void => {
       this.watches[scope].delete(watch);
       if (this.counts === counts) this.counts = undefined;
     };
     const watch: ProgressWatch = { cancel };
     this.counts ??= counts;
-    // Wait for the next event-loop iteration, or the poll would be sent before the rumors that it asks about.
-    if (this.watches[scope].size === 0) timers.armBy(this, now + 1);
+    if (this.watches[scope].size === 0) this.promptAll();
     this.watches[scope].add(watch);
     this.version++;
     return watch;
   }
 
-  fire(now: number): void {
-    if (!this.isWatched) return;
+  /**
+   * Asks the neighbors to save a range of this node's messages, regardless of the dissemination strategy, until the
+   * request is canceled. Without a range, only asks them which of this node's IDs they have (see `reportCount`).
+   */
+  requestReplicas(range?: MessageRange): ReplicaRequest {
+    this.promptAll();
+    if (range === undefined) {
+      this.statusWaitCount++;
+      return { count: () => 0, cancel: () => void this.statusWaitCount-- };
+    }
+    const replicas = (this.replicas ??= new ReplicaTracker(this.parts));
+    replicas.ranges.add(range);
+    return { count: () => replicas.count(range), cancel: () => void replicas.ranges.delete(range) };
+  }
+
+  private promptAll(): void {
     const { context, peers } = this.parts;
-    context.timers.arm(this, now + POLL_INTERVAL_MS);
-    const polled = this.listBehind(this.scope);
-    if (polled.length > 0) for (const peer of Array.from(peers.validated)) this.poll(polled, peer);
+    for (const peer of peers.validated) progressOf(peers.open(peer) as Neighbor).isPrompted = true;
+    this.wakeBy(context.now);
+  }
+
+  private schedule({ progress }: Neighbor): void {
+    if (this.isWatched || progress?.isPrompted) this.wakeBy(progress?.queryAt ?? 0);
+  }
+
+  private wakeBy(time: number): void {
+    const { now, timers } = this.parts.context;
+    if (time >= this.dueAt) return;
+    this.dueAt = time;
+    timers.arm(this, Math.max(time, now + 1));
+  }
+
+  /** Does nothing. The timer only wakes the node, which then calls `endIteration`. */
+  fire(): void {}
+
+  /** Sends the queries that are due. */
+  endIteration(): void {
+    const { context, peers } = this.parts;
+    if (context.now < this.dueAt) return;
+    this.dueAt = Number.POSITIVE_INFINITY;
+    context.timers.disarm(this);
+    let behind: readonly Origin[] | undefined;
+    for (const peer of Array.from(peers.validated)) {
+      const neighbor = this.isWatched ? peers.open(peer) : peers.find(peer);
+      if (neighbor === undefined || !(this.isWatched || neighbor.progress?.isPrompted)) continue;
+      if (progressOf(neighbor).queryAt <= context.now) this.query(neighbor, (behind ??= this.listBehind(this.scope)));
+      this.schedule(neighbor);
+    }
+    if (!this.isWatched) return;
     this.version++;
+    this.wakeBy(context.now + this.parts.settings.ackTimeout);
   }
 
-  /** Returns the origins for one round of polls, which have messages that no neighbor is known to have. */
+  /** Returns the origins that have messages that no neighbor is known to have. */
   private listBehind(scope: ProgressScope): readonly Origin[] {
-    const behind = this.originsIn(scope).filter((each) => each.countMessagesFrom(this.replicatedEnd(each)) > 0);
-    return behind.slice(0, MAX_POLLED_ORIGINS);
+    return this.originsIn(scope).filter((each) => each.countMessagesFrom(this.replicatedEnd(each)) > 0);
   }
 
-  /** Asks a neighbor how far it has received some origins. A course node reports that only to acknowledge a rumor. */
-  private poll(origins: readonly Origin[], peer: Peer): void {
-    const { context, peers, vector } = this.parts;
-    if (!peers.hasCapability(peer, Capability.bundles)) {
-      const origin = origins[context.random.below(origins.length)] as Origin;
-      const newest = origin.get(origin.nextId - 1);
-      if (newest !== undefined) this.node.delivery.offer([newest], peer);
-      return;
+  /** Asks a neighbor for all evidence that the waiting callers lack. */
+  private query(neighbor: Neighbor, behind: readonly Origin[]): void {
+    const { context, peers, settings } = this.parts;
+    const { peer } = neighbor;
+    const progress = progressOf(neighbor);
+    const origins = pageOf(behind, MAX_CHECKPOINT_ENTRIES, progress.queryCount);
+    const ranges = pageOf(this.replicas?.listUnconfirmed(progress) ?? [], MAX_CHECKPOINT_RANGES, progress.queryCount);
+    const needsStatus =
+      (this.statusWaitCount > 0 && !progress.hasReported) || (ranges.length > 0 && !peers.areCapabilitiesKnown(peer));
+    const needsReport = origins.length + ranges.length > 0;
+    if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
+    // A drain gives up on a neighbor after a silence of `ackTimeout`, so several attempts must fit in that time.
+    progress.onQuery(context.now, MIN_QUERY_TIMEOUT_MS, settings.ackTimeout / (this.scope === 'all' ? 5 : 1));
+    if (needsStatus) this.requestStatus(neighbor);
+    for (const { origin, lastId } of ranges) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
+    if (!answersQueries(neighbor)) {
+      const origin = origins[progress.queryCount % origins.length];
+      if (origin !== undefined) this.offer(origin, origin.nextId - 1, neighbor);
+    } else if (needsReport) {
+      this.node.delivery.endIteration(); // The query must follow the rumors that it asks about.
+      const query = buildQuery(origins, ranges);
+      context.outbox.send({ kind: 'checkpoint', number: progress.queryCount, entries: [], progress: query }, peer);
     }
-    for (let at = 0; at < origins.length; at += MAX_STATUS_ENTRIES) {
-      const status = vector.withEntries(origins.slice(at, at + MAX_STATUS_ENTRIES).map(({ want }) => want));
-      context.outbox.send({ kind: 'poll', status }, peer);
-    }
+  }
+
+  /** Sends a rumor that a neighbor may be missing. A course node reports its state only to acknowledge a rumor. */
+  private offer(origin: Origin | undefined, id: number, neighbor: Neighbor): void {
+    if (origin === undefined || (answersQueries(neighbor) && id < this.receivedBy(neighbor, origin).to)) return;
+    const rumor = origin.get(id);
+    if (rumor !== undefined) this.node.delivery.offer([rumor], neighbor.peer);
+  }
+
+  /** Asks for a Status, which reveals the neighbor's capabilities and the IDs that this node's previous run has used. */
+  private requestStatus(neighbor: Neighbor): void {
+    const { context, peers, rumors, vector } = this.parts;
+    const { peer } = neighbor;
+    const own = vector.withEntries([want(context.origin, rumors.nextIdOf(context.origin))]);
+    if (!peers.areCapabilitiesKnown(peer)) context.outbox.send(challengeStatusFor(this.parts, peer), peer);
+    else if (answersQueries(neighbor)) context.outbox.send({ kind: 'poll', status: own }, peer);
   }
 }
 
-/** Interval between polls of the neighbors, in milliseconds. */
-export const POLL_INTERVAL_MS = 100;
+function progressOf(neighbor: Neighbor): Progress {
+  return (neighbor.progress ??= new Progress());
+}
 
-/** Maximum number of origins in one round of polls. Further origins follow as the backlog of the first ones clears. */
-const MAX_POLLED_ORIGINS = 4 * MAX_STATUS_ENTRIES;
+function answersQueries(neighbor: Neighbor): boolean {
+  return neighbor.supports(Capability.bundles);
+}
+
+/** Returns at most `size` items. Successive turns cover the whole list, so that stuck items do not block the others. */
+function pageOf<T>(items: readonly T[], size: number, turn: number): readonly T[] {
+  if (items.length <= size) return items;
+  const start = Math.min((turn % Math.ceil(items.length / size)) * size, items.length - size);
+  return items.slice(start, start + size);
+}
+
+function buildQuery(behind: readonly Origin[], ranges: readonly MessageRange[]): ProgressMessage {
+  const names = new Set([...ranges.map(({ origin }) => origin), ...behind.map(({ name }) => name)]);
+  const origins = [...names]
+    .slice(0, MAX_CHECKPOINT_ENTRIES)
+    .map((origin) => ({ origin, nextId: 0, saved: ranges.filter((range) => range.origin === origin) }));
+  return { origins, holder: '' };
+}
+
+/** Minimum time after which a query is repeated, in milliseconds. It allows for a write to the neighbor's disk. */
+const MIN_QUERY_TIMEOUT_MS = 100;

@@ -7,8 +7,8 @@ import { Backlog } from '../delivery/backlog.js';
 import type { NodeComponents } from '../delivery/components.js';
 import type { DeclinedOrigins } from '../delivery/declined-origins.js';
 import type { Delivery } from '../delivery/delivery.js';
+import { ProgressReporter } from '../delivery/progress-reporter.js';
 import { ProgressTracker } from '../delivery/progress-tracker.js';
-import { ReplicaTracker } from '../delivery/replica-tracker.js';
 import type { Stall } from '../delivery/stall-detector.js';
 import { AntiEntropy } from '../dissemination/anti-entropy.js';
 import type { DisseminationFactory } from '../dissemination/built-in-strategies.js';
@@ -47,7 +47,6 @@ export class Broadcast {
   dissemination: Dissemination | undefined;
   antiEntropy: AntiEntropy | undefined;
   progressTracker: ProgressTracker | undefined;
-  replicaTracker: ReplicaTracker | undefined;
   routeRumors: RouteRumorTimer | undefined;
   /** Exists only if the node started without rumors and does not want the full history. */
   join: Join | undefined;
@@ -58,6 +57,7 @@ export class Broadcast {
   /** Exists from the first scan on. The field is only declared, so that it takes no space. */
   declare tombstoneScanner?: TombstoneScanner;
   private ownBacklog: Backlog | undefined;
+  private reporter: ProgressReporter | undefined;
   private historyTracker: History | undefined;
   private rumorReceiver: RumorReceiver | undefined;
   private vectorReconciliation: Reconciliation | undefined;
@@ -131,6 +131,7 @@ export class Broadcast {
     const { peers, settings } = this.parts;
     if (!settings.extensions) return 'unknown-kind';
     if (packet.kind === 'checkpointReport') {
+      if (packet.progress) return this.progressTracker?.onReport(packet.number, packet.progress, from);
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
       return this.dissemination?.delivery.onCheckpointReport(packet, from);
     }
@@ -139,6 +140,8 @@ export class Broadcast {
       challengeIfUnvalidated(this.parts, from);
       return 'unsolicited';
     }
+    if (packet.progress)
+      return (this.reporter ??= new ProgressReporter(this.parts)).onQuery(packet.number, packet.progress.origins, from);
     this.parts.mode.onCheckpoint?.(from);
     return this.delivery.onCheckpoint(
       packet,
@@ -159,14 +162,7 @@ export class Broadcast {
     respondToStatus(this.parts, packet, from);
     this.join?.onStatus(packet, from);
     this.catchUps?.[0]?.onStatus(statusOf(packet), from);
-    if (settings.extensions) {
-      if (packet.kind === 'history') {
-        this.progressTracker?.onHistory(packet.history, from);
-        return this.history.receive(packet.history, from);
-      }
-      if (packet.kind === 'receiptRequest') return this.replication.issuer.onRequest(packet.ranges, from);
-      if (packet.kind === 'receipt') return this.replicaTracker?.onReceipt(packet.ranges, packet.holder, from);
-    }
+    if (settings.extensions && packet.kind === 'history') return this.history.receive(packet.history, from);
     if (context.outbox.wants('status')) context.outbox.emit({ kind: 'status', status: statusOf(packet), from });
     mode.onStatus(packet, from);
     this.compare(packet, from);
@@ -185,7 +181,6 @@ export class Broadcast {
     if (vector === undefined) return;
     if (this.parts.mode.declineToken !== undefined) this.updateDeclines(packet, from);
     this.progressTracker?.onStatus(vector, from);
-    this.replicaTracker?.onStatus(vector, from);
     const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
     if (isReconciling) this.progressTracker?.onFingerprints(from);
     if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
@@ -228,6 +223,8 @@ export class Broadcast {
     this.parts.mode.endIteration?.();
     this.historyTracker?.release();
     this.dissemination?.endIteration?.();
+    this.progressTracker?.endIteration();
+    this.ownBacklog?.endIteration();
     this.dissemination?.delivery.endIteration();
     this.checkCatchUps();
   }
@@ -294,8 +291,6 @@ export class Broadcast {
 
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
     if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
-    this.progressTracker?.removePeer(peer);
-    this.replicaTracker?.removePeer(peer);
     this.tombstoneScanner?.removePeer(peer);
     this.dissemination?.onPeerRemoved?.(peer, neighbor);
   }
@@ -328,10 +323,6 @@ export class Broadcast {
 
   get backlog(): Backlog {
     return (this.ownBacklog ??= new Backlog(this.parts, this.progress));
-  }
-
-  get replication(): ReplicaTracker {
-    return (this.replicaTracker ??= new ReplicaTracker(this.parts, this));
   }
 
   get history(): History {

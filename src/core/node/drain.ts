@@ -11,7 +11,7 @@
 // 2. A node whose drain has ended accepts no more messages, so that no other node relies on it.
 
 import type { NodeComponents } from '../delivery/components.js';
-import { POLL_INTERVAL_MS, type ProgressTracker, type ProgressWatch } from '../delivery/progress-tracker.js';
+import type { ProgressTracker, ProgressWatch } from '../delivery/progress-tracker.js';
 import type { Membership } from '../membership/membership.js';
 import { Capability, MIN_CHALLENGE, type Rumor, type StatusPacket, withoutIntroduction } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
@@ -95,9 +95,11 @@ export class Drain implements Timer {
       this.confirmed.add(from);
   }
 
+  /** Repeats the unanswered challenges with exponential backoff, and checks the timeouts. */
   fire(now: number): void {
     const { context, peers, settings, vector } = this.parts;
-    context.timers.arm(this, Math.min(now + POLL_INTERVAL_MS, this.startedAt + settings.drainTimeout));
+    const delay = Math.min(Math.max(now - this.startedAt, MIN_CHALLENGE_DELAY_MS), SILENT_PEER_TIMEOUT_MS);
+    context.timers.arm(this, Math.min(now + delay, this.startedAt + settings.drainTimeout));
     // The challenge also announces the drain, so it is sent even if there is nothing to hand over.
     for (const peer of Array.from(peers.validated))
       if (peers.hasCapability(peer, Capability.bundles) && !this.confirmed.has(peer))
@@ -122,18 +124,18 @@ export class Drain implements Timer {
   end(): void {
     if (this.report !== undefined) return;
     this.report = this.createReport();
-    this.stopPolling();
+    this.stopWaiting();
     this.host.membership?.leave();
   }
 
   /** Abandons the drain and withdraws its announcement. A member that has started to leave cannot return. */
   cancel(): void {
-    this.stopPolling();
+    this.stopWaiting();
     this.parts.vector.setStateBit(Capability.draining, false);
     this.host.membership?.setDraining(false);
   }
 
-  private stopPolling(): void {
+  private stopWaiting(): void {
     this.watch.cancel();
     this.parts.context.timers.disarm(this);
   }
@@ -227,6 +229,9 @@ export class Drain implements Timer {
     return this.parts.peers.hasCapability(peer, Capability.draining);
   }
 }
+
+/** Time after which an unanswered challenge is first repeated, in milliseconds. */
+const MIN_CHALLENGE_DELAY_MS = 50;
 
 /** Time that a node that is still joining its cluster gets to finish, in milliseconds. It covers a second attempt. */
 const JOIN_TIMEOUT_MS = 2_000;

@@ -3,9 +3,9 @@
 // A packet that reveals one of this node's IDs or messages is delayed until that message is durable. Otherwise the node
 // could reuse the ID after a crash. Rumors from other origins are forwarded immediately.
 //
-// If the disk is full or has stalled, the delay could last for hours. Statuses are then sent without the IDs that are
-// not durable, durable rumors pass, and all other affected packets are dropped like lost datagrams. Anti-entropy
-// delivers the remaining rumors later.
+// If the disk is full or has stalled, the delay could last for hours. Statuses and progress messages are then sent
+// without the IDs that are not durable, durable rumors pass, and all other affected packets are dropped like lost
+// datagrams. Anti-entropy delivers the remaining rumors later.
 //
 // History messages never wait, and leave out the IDs that are not durable. A peer whose query went unanswered would
 // skip messages that this node retains.
@@ -17,6 +17,7 @@ import {
   isRumor,
   isStatusPacket,
   type Packet,
+  type ProgressEntry,
   type Status,
   statusOf,
   withoutIntroduction,
@@ -56,7 +57,10 @@ export class DurabilityGate implements AppendListener {
       this.outbox.send({ ...packet, history: this.limitToSynced(packet.history) }, to);
     else if (this.log.full === undefined && !this.log.isStalled) this.delayed.push({ packet, to });
     else if (isRumor(packet) && packet.id < this.firstUnsyncedId) this.outbox.send(packet, to);
-    else if (isStatusPacket(packet)) {
+    else if ((packet.kind === 'checkpoint' || packet.kind === 'checkpointReport') && packet.progress !== undefined) {
+      const origins = packet.progress.origins.map((entry) => this.limitEntry(entry));
+      this.outbox.send({ ...packet, progress: { ...packet.progress, origins } }, to);
+    } else if (isStatusPacket(packet)) {
       const content = withoutIntroduction(packet);
       if (content.kind === 'fingerprints' || content.kind === 'history') return;
       const status = this.withoutUnsynced(statusOf(content));
@@ -71,6 +75,13 @@ export class DurabilityGate implements AppendListener {
       range.origin === this.origin ? { ...range, firstId: limit(range.firstId), nextId: limit(range.nextId) } : range,
     );
     return { ...history, ranges };
+  }
+
+  private limitEntry(entry: ProgressEntry): ProgressEntry {
+    if (entry.origin !== this.origin) return entry;
+    const limit = (id: number): number => Math.min(id, this.firstUnsyncedId);
+    const retained = entry.retained && { from: limit(entry.retained.from), to: limit(entry.retained.to) };
+    return { ...entry, nextId: limit(entry.nextId), retained };
   }
 
   private withoutUnsynced(status: Status): Status {
@@ -108,9 +119,10 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     case 'simple':
       return packet.originalName === nodeNameOf(own);
     case 'tree':
+      return packet.entries.some(({ origin }) => origin === own);
     case 'checkpoint':
     case 'checkpointReport':
-      return packet.entries.some(({ origin }) => origin === own);
+      return (packet.progress?.origins ?? packet.entries).some(({ origin }) => origin === own);
     case 'strategyMessage':
       return true; // A strategy message is opaque, so assume that it may refer to any ID.
     case 'members':

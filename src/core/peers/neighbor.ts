@@ -7,6 +7,7 @@
 
 import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
+import type { Progress } from './progress.js';
 import type { Session } from './session.js';
 
 /** The yes-or-no properties of a `Neighbor`. They share one number, to save memory in large simulations. */
@@ -43,6 +44,8 @@ export class Neighbor {
   statusRate = 0;
   session: Session | undefined;
   tree: TreeLink | undefined;
+  /** Exists once this node tracks the peer's progress. The field is only declared, so that it takes no space. */
+  declare progress?: Progress | undefined;
   private flags = 0;
 
   constructor(readonly peer: Peer) {}

@@ -161,6 +161,8 @@ export class Peers extends PeerTable {
     neighbor.heardAt = now;
     neighbor.capabilities = (capabilities & CAPABILITIES_MASK) | this.mode.assumedCapabilities;
     neighbor.dialect = 'course';
+    // The member may have restarted since its previous handshake.
+    if (neighbor.progress !== undefined) neighbor.progress = undefined;
     neighbor.set(NeighborFlag.linked, true);
     this.setName(neighbor, name);
     if (isNew && outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });

@@ -182,9 +182,6 @@ type StatusPurpose =
   | { readonly kind: 'capabilityQuery' }
   /** Replaces a large version vector. Sent only to peers that announced `Capability.bundles`. */
   | { readonly kind: 'fingerprints'; readonly fingerprints: Fingerprints }
-  /** Asks a peer to confirm that it has stored messages. Sent only to peers that announced `Capability.routes`. */
-  | { readonly kind: 'receiptRequest'; readonly ranges: readonly MessageRange[] }
-  | { readonly kind: 'receipt'; readonly ranges: readonly MessageRange[]; readonly holder: string }
   /** Sent only to peers that announced `Capability.history`. */
   | { readonly kind: 'history'; readonly history: HistoryMessage }
   /** Acknowledges an origin's route rumor. Only nodes of the reference dialect send it. */
@@ -208,16 +205,34 @@ export type StatusPacket = StatusContent | Introduction;
 export const MIN_CHALLENGE = 2;
 
 /** Consecutive messages of one origin, from `firstId` through `lastId`. */
-export interface MessageRange {
-  readonly origin: string;
+export interface SavedRange {
   readonly firstId: number;
   readonly lastId: number;
   /** A 53-bit hash of the first and the last payload, which detects different messages under the same IDs. */
   readonly digest: number;
 }
 
-/** Maximum number of ranges in a receipt or its request, which bounds the work that one request causes. */
-export const MAX_RECEIPT_RANGES = 16;
+/** A `SavedRange` together with its origin. */
+export interface MessageRange extends SavedRange {
+  readonly origin: string;
+}
+
+/** A query about what the receiver has received and saved, or the answer to that query. */
+export interface ProgressMessage {
+  readonly origins: readonly ProgressEntry[];
+  /** The name of the node that answers. Empty in a query. */
+  readonly holder: string;
+}
+
+export interface ProgressEntry {
+  readonly origin: string;
+  /** The next ID of the node that answers, or 0 in a query. */
+  readonly nextId: number;
+  /** In a query, the messages to confirm. In an answer, the saved messages among them. */
+  readonly saved: readonly SavedRange[];
+  /** The last unbroken range of IDs that the answering node retains. Set only if that node has skipped rumors. */
+  readonly retained?: IdRange | undefined;
+}
 
 /**
  * An entry of the `tree` strategy's control packet. It reports which rumors of one origin the sender has, and whether
@@ -258,6 +273,8 @@ export interface Checkpoint {
   readonly kind: 'checkpoint' | 'checkpointReport';
   readonly number: number;
   readonly entries: readonly CheckpointEntry[];
+  /** Set only if `entries` is empty, because the report may wait for the disk and must not hold up the window. */
+  readonly progress?: ProgressMessage | undefined;
 }
 
 export interface CheckpointEntry {
@@ -408,7 +425,7 @@ export const Capability = {
   bundles: 1,
   /** The node disseminates rumors along one tree per origin and understands `TreeStatus` packets. */
   trees: 2,
-  /** The node exchanges names and receipts with its neighbors and repairs routes on demand. */
+  /** The node exchanges names with its neighbors and repairs routes on demand. */
   routes: 8,
   /** Not a capability. The codec uses this bit to mark a capability query. */
   query: 16,

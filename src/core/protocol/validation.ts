@@ -32,10 +32,9 @@ import {
   MAX_CHECKPOINT_IDS,
   MAX_CHECKPOINT_RANGES,
   MAX_HISTORY_RANGES,
-  MAX_RECEIPT_RANGES,
-  type MessageRange,
   type MessageRumor,
   type Packet,
+  type ProgressMessage,
   type RangeFingerprint,
   type Rumor,
 } from './packet.js';
@@ -79,10 +78,6 @@ export function validatePacket(packet: Packet): DropReason | undefined {
         : 'malformed';
     case 'introduction':
       return packet.name === undefined || isValidName(packet.name) ? validatePacket(packet.content) : 'bad-name';
-    case 'receiptRequest':
-      return areValidMessageRanges(packet.ranges) ? undefined : 'bad-status';
-    case 'receipt':
-      return areValidMessageRanges(packet.ranges) && isValidName(packet.holder) ? undefined : 'bad-status';
     case 'history':
       return isValidHistory(packet.history) ? undefined : 'bad-status';
     case 'fingerprints':
@@ -161,14 +156,22 @@ function isValidHandshake(packet: Handshake): boolean {
   return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
 }
 
-function areValidMessageRanges(ranges: readonly MessageRange[]): boolean {
+function isValidProgress({ origins, holder }: ProgressMessage, isAnswer: boolean): boolean {
+  const ranges = origins.flatMap(({ saved }) => saved);
   return (
-    ranges.length <= MAX_RECEIPT_RANGES &&
-    ranges.every(({ origin, firstId, lastId }) => isValidName(origin) && firstId >= 1 && firstId <= lastId)
+    origins.length <= MAX_CHECKPOINT_ENTRIES &&
+    ranges.length <= MAX_CHECKPOINT_RANGES &&
+    (!isAnswer || (isValidName(holder) && origins.every(({ nextId }) => nextId >= 1))) &&
+    origins.every(
+      ({ origin, retained }) =>
+        isValidName(origin) && (!retained || (retained.from >= 1 && retained.from <= retained.to)),
+    ) &&
+    ranges.every(({ firstId, lastId }) => firstId >= 1 && firstId <= lastId)
   );
 }
 
-function isValidCheckpoint({ kind, entries }: Checkpoint): boolean {
+function isValidCheckpoint({ kind, entries, progress }: Checkpoint): boolean {
+  if (progress !== undefined) return entries.length === 0 && isValidProgress(progress, kind === 'checkpointReport');
   const ranges = entries.flatMap((entry) => entry.ranges);
   const ids = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
   // A report may have one more range per entry, and its merged ranges may cover any number of IDs.

@@ -144,7 +144,7 @@ export interface NodeControl {
   /** Reads the node's state without running a step. The `read` callback must not modify the node. */
   query<T>(read: (node: Node) => T): T;
   /** Resolves when the node has determined its next rumor ID and can therefore publish. */
-  ready(signal: AbortSignal): Promise<void>;
+  ready(signal?: AbortSignal): Promise<void>;
   /**
    * Registers a listener for possible changes to the log or the version vector. Changes in the same event-loop
    * iteration are coalesced. Returns a function that unregisters the listener.

@@ -134,9 +134,6 @@ const unicast = fc.oneof(
   fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),
   fc.tuple(name, name, uint32, results).map((fields) => searchReply(...fields)),
 );
-const messageRanges = fc.array(
-  fc.record({ origin: name, firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }, { noNullPrototype: true }),
-);
 const challenge = fc.integer({ min: MIN_CHALLENGE, max: 2 ** 32 - 1 });
 const statusExtension: fc.Arbitrary<StatusContent> = fc
   .tuple(
@@ -144,8 +141,6 @@ const statusExtension: fc.Arbitrary<StatusContent> = fc
       fc.constantFrom({ kind: 'poll' } as const, { kind: 'pollReply' } as const, { kind: 'capabilityQuery' } as const),
       challenge.map((value) => ({ kind: 'challenge', challenge: value }) as const),
       challenge.map((response) => ({ kind: 'challengeResponse', response }) as const),
-      messageRanges.map((ranges) => ({ kind: 'receiptRequest', ranges }) as const),
-      fc.tuple(messageRanges, name).map(([ranges, holder]) => ({ kind: 'receipt', ranges, holder }) as const),
     ),
     extendedStatus,
   )
@@ -180,11 +175,24 @@ const checkpointEntry = fc.record({
   ranges: fc.array(fc.record({ from: uint32, to: uint32 }), { maxLength: 3 }),
   isRefused: fc.boolean(),
 });
-const checkpoint: fc.Arbitrary<Packet> = fc.record({
-  kind: fc.constantFrom('checkpoint', 'checkpointReport'),
-  number: fc.maxSafeNat(),
-  entries: fc.array(checkpointEntry, { maxLength: 3 }),
-});
+const progressEntry = fc.record(
+  {
+    origin: name,
+    nextId: uint32,
+    saved: fc.array(fc.record({ firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }), { maxLength: 3 }),
+    retained: fc.record({ from: uint32, to: uint32 }),
+  },
+  { requiredKeys: ['origin', 'nextId', 'saved'] },
+);
+const checkpoint: fc.Arbitrary<Packet> = fc.record(
+  {
+    kind: fc.constantFrom('checkpoint', 'checkpointReport'),
+    number: fc.maxSafeNat(),
+    entries: fc.array(checkpointEntry, { maxLength: 3 }),
+    progress: fc.record({ origins: fc.array(progressEntry, { maxLength: 3 }), holder: name }),
+  },
+  { requiredKeys: ['kind', 'number', 'entries'] },
+);
 
 const historyRange = fc.record({
   origin: name,

@@ -99,7 +99,15 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         ranges: [...ranges],
         ...(isRefused && { refused: true }),
       }));
-      return { ...empty, [packet.kind]: { number: BigInt(packet.number), entries } };
+      const progress = packet.progress && {
+        origins: packet.progress.origins.map(({ nextId, saved, ...entry }) => ({
+          ...entry,
+          ...(nextId > 0 && { nextId }),
+          saved: saved.map((range) => ({ ...range, digest: BigInt(range.digest) })),
+        })),
+        ...(packet.progress.holder !== '' && { holder: packet.progress.holder }),
+      };
+      return { ...empty, [packet.kind]: { number: BigInt(packet.number), entries, ...(progress && { progress }) } };
     }
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
@@ -183,13 +191,7 @@ function statusMessageOf(packet: AnyStatusPacket): StatusPacket {
     ...(content.kind === 'pollReply' && { response: 1 }),
     ...(packet.kind === 'introduction' && { name: packet.name, wantsName: packet.wantsName || undefined }),
     fingerprints: content.kind === 'fingerprints' ? fingerprintsOf(content) : undefined,
-    receipt:
-      content.kind === 'receipt' || content.kind === 'receiptRequest'
-        ? {
-            ranges: content.ranges.map((range) => ({ ...range, digest: BigInt(range.digest) })),
-            holder: content.kind === 'receipt' ? content.holder : undefined,
-          }
-        : undefined,
+    receipt: undefined,
     history: content.kind === 'history' ? historyOf(content) : undefined,
   };
 }

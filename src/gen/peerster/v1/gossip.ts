@@ -395,7 +395,7 @@ export interface StatusPacket {
    * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
    * - 0x4: reserved. Nodes do not set this bit and ignore it.
-   * - 0x8 (routes): name exchange, receipts and route repair.
+   * - 0x8 (routes): name exchange and route repair.
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
    * - 0x20 (history): history starts.
    * - 0x40 (fragments): fragments and path probes.
@@ -456,14 +456,11 @@ export interface StatusPacket {
   history:
     | History
     | undefined;
-  /**
-   * A receipt or a request for one. Sent only to peers that have announced the routes capability, in a Status that
-   * covers no origins. This field is a Peerster extension.
-   */
+  /** Unused. Nodes ignore this field, and confirm messages in `Checkpoint.progress`. */
   receipt: Receipt | undefined;
 }
 
-/** A confirmation that a node has stored messages, or a request for such a confirmation. */
+/** The type of the unused field `StatusPacket.receipt`. */
 export interface Receipt {
   /** The messages, in at most 16 ranges. */
   ranges: MessageRange[];
@@ -473,7 +470,7 @@ export interface Receipt {
 
 /** Consecutive messages of one origin. */
 export interface MessageRange {
-  /** The origin of the messages. */
+  /** The origin of the messages. Omitted in a ProgressEntry. */
   origin?:
     | string
     | undefined;
@@ -935,6 +932,32 @@ export interface Checkpoint {
     | undefined;
   /** One entry per origin, and at most 128. A report has the same origins in the same order as its checkpoint. */
   entries: CheckpointEntry[];
+  /** A query about what the receiver has received and saved, or the answer. If this field is set, `entries` is empty. */
+  progress: ProgressMessage | undefined;
+}
+
+/** A query about what a node has received and saved, or the answer. See X26 in docs/reference/protocol.md. */
+export interface ProgressMessage {
+  /** One entry per origin, and at most 128. */
+  origins: ProgressEntry[];
+  /** The name of the node that answers. Omitted in a query. */
+  holder?: string | undefined;
+}
+
+/** The part of a ProgressMessage that concerns one origin. */
+export interface ProgressEntry {
+  /** The origin of the rumors. */
+  origin?:
+    | string
+    | undefined;
+  /** The next ID of the node that answers. Omitted in a query. */
+  nextId?:
+    | number
+    | undefined;
+  /** In a query, the messages to confirm. In an answer, the saved messages among them. */
+  saved: MessageRange[];
+  /** The last unbroken range of IDs that the answering node retains. Set only if that node has skipped rumors. */
+  retained: IdRange | undefined;
 }
 
 /** The part of a checkpoint or a report that concerns one origin. */
@@ -5947,7 +5970,7 @@ export const PathProbe: MessageFns<PathProbe> = {
 };
 
 function createBaseCheckpoint(): Checkpoint {
-  return { number: undefined, entries: [] };
+  return { number: undefined, entries: [], progress: undefined };
 }
 
 export const Checkpoint: MessageFns<Checkpoint> = {
@@ -5960,6 +5983,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     }
     for (const v of message.entries) {
       CheckpointEntry.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.progress !== undefined) {
+      ProgressMessage.encode(message.progress, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -5993,6 +6019,14 @@ export const Checkpoint: MessageFns<Checkpoint> = {
             message.entries.push(CheckpointEntry.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.progress = ProgressMessage.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6011,6 +6045,7 @@ export const Checkpoint: MessageFns<Checkpoint> = {
       entries: globalThis.Array.isArray(object?.entries)
         ? object.entries.map((e: any) => CheckpointEntry.fromJSON(e))
         : [],
+      progress: isSet(object.progress) ? ProgressMessage.fromJSON(object.progress) : undefined,
     };
   },
 
@@ -6022,6 +6057,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     if (message.entries?.length) {
       obj.entries = message.entries.map((e) => CheckpointEntry.toJSON(e));
     }
+    if (message.progress !== undefined) {
+      obj.progress = ProgressMessage.toJSON(message.progress);
+    }
     return obj;
   },
 
@@ -6032,6 +6070,219 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     const message = createBaseCheckpoint();
     message.number = (object.number !== undefined && object.number !== null) ? BigInt(object.number) : undefined;
     message.entries = object.entries?.map((e) => CheckpointEntry.fromPartial(e)) || [];
+    message.progress = (object.progress !== undefined && object.progress !== null)
+      ? ProgressMessage.fromPartial(object.progress)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseProgressMessage(): ProgressMessage {
+  return { origins: [], holder: undefined };
+}
+
+export const ProgressMessage: MessageFns<ProgressMessage> = {
+  encode(message: ProgressMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.origins) {
+      ProgressEntry.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.holder !== undefined) {
+      writer.uint32(18).string(message.holder);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProgressMessage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProgressMessage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origins.push(ProgressEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.holder = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProgressMessage {
+    return {
+      origins: globalThis.Array.isArray(object?.origins)
+        ? object.origins.map((e: any) => ProgressEntry.fromJSON(e))
+        : [],
+      holder: isSet(object.holder) ? globalThis.String(object.holder) : undefined,
+    };
+  },
+
+  toJSON(message: ProgressMessage): unknown {
+    const obj: any = {};
+    if (message.origins?.length) {
+      obj.origins = message.origins.map((e) => ProgressEntry.toJSON(e));
+    }
+    if (message.holder !== undefined) {
+      obj.holder = message.holder;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ProgressMessage>): ProgressMessage {
+    return ProgressMessage.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProgressMessage>): ProgressMessage {
+    const message = createBaseProgressMessage();
+    message.origins = object.origins?.map((e) => ProgressEntry.fromPartial(e)) || [];
+    message.holder = object.holder ?? undefined;
+    return message;
+  },
+};
+
+function createBaseProgressEntry(): ProgressEntry {
+  return { origin: undefined, nextId: undefined, saved: [], retained: undefined };
+}
+
+export const ProgressEntry: MessageFns<ProgressEntry> = {
+  encode(message: ProgressEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== undefined) {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.nextId !== undefined) {
+      writer.uint32(16).uint32(message.nextId);
+    }
+    for (const v of message.saved) {
+      MessageRange.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.retained !== undefined) {
+      IdRange.encode(message.retained, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProgressEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProgressEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.nextId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.saved.push(MessageRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.retained = IdRange.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ProgressEntry {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
+      nextId: isSet(object.nextId)
+        ? globalThis.Number(object.nextId)
+        : isSet(object.next_id)
+        ? globalThis.Number(object.next_id)
+        : undefined,
+      saved: globalThis.Array.isArray(object?.saved) ? object.saved.map((e: any) => MessageRange.fromJSON(e)) : [],
+      retained: isSet(object.retained) ? IdRange.fromJSON(object.retained) : undefined,
+    };
+  },
+
+  toJSON(message: ProgressEntry): unknown {
+    const obj: any = {};
+    if (message.origin !== undefined) {
+      obj.origin = message.origin;
+    }
+    if (message.nextId !== undefined) {
+      obj.nextId = Math.round(message.nextId);
+    }
+    if (message.saved?.length) {
+      obj.saved = message.saved.map((e) => MessageRange.toJSON(e));
+    }
+    if (message.retained !== undefined) {
+      obj.retained = IdRange.toJSON(message.retained);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ProgressEntry>): ProgressEntry {
+    return ProgressEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProgressEntry>): ProgressEntry {
+    const message = createBaseProgressEntry();
+    message.origin = object.origin ?? undefined;
+    message.nextId = object.nextId ?? undefined;
+    message.saved = object.saved?.map((e) => MessageRange.fromPartial(e)) || [];
+    message.retained = (object.retained !== undefined && object.retained !== null)
+      ? IdRange.fromPartial(object.retained)
+      : undefined;
     return message;
   },
 };

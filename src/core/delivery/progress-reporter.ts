@@ -1,0 +1,72 @@
+// Answers the checkpoints in which a neighbor asks what this node has received and saved (X27 in
+// docs/reference/protocol.md). progress-tracker.ts is the other end.
+//
+// Invariant: a report confirms only messages that this node can still serve, and only after they are as durable as the
+// node's sync mode makes its own messages.
+
+import { fingerprint } from '../hashing/fingerprint.js';
+import { type Content, contentKey } from '../protocol/content.js';
+import { LIMITS } from '../protocol/limits.js';
+import { Capability, type ProgressEntry, type SavedRange } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { NodeComponents } from './components.js';
+import { describeHistory } from './statuses.js';
+
+/** Answers the progress queries of a node's neighbors. */
+export class ProgressReporter {
+  /** Number of reports that are waiting for a disk write. */
+  private waitingCount = 0;
+
+  constructor(private readonly parts: NodeComponents) {}
+
+  /** Sends the report once the listed messages are saved. If the disk cannot save them, the report confirms none. */
+  onQuery(number: number, asked: readonly ProgressEntry[], from: Peer): void {
+    const { context, rumors } = this.parts;
+    const { durable, next } = rumors.log;
+    const held = asked.map(({ origin, saved }) => ({ origin, saved: saved.filter((each) => this.has(origin, each)) }));
+    const report = (isSaved: boolean): void => {
+      const origins = held.map(({ origin, saved }) => this.describe(origin, isSaved ? saved : [], from));
+      const progress = { origins, holder: context.name };
+      context.outbox.send({ kind: 'checkpointReport', number, entries: [], progress }, from);
+    };
+    if (durable === undefined || durable.persistedEnd >= next) return report(true);
+    const isBlocked = durable.full !== undefined || durable.isStalled || this.waitingCount >= MAX_WAITING_REPORTS;
+    if (isBlocked || held.every(({ saved }) => saved.length === 0)) return report(false);
+    this.waitingCount++;
+    durable.whenPersisted(() => {
+      this.waitingCount--;
+      report(true);
+    });
+  }
+
+  private describe(origin: string, ranges: readonly SavedRange[], peer: Peer): ProgressEntry {
+    const { rumors, vector } = this.parts;
+    const saved = ranges.filter((range) => this.retains(origin, range));
+    const entry = { origin, nextId: rumors.find(origin)?.nextId ?? 1, saved };
+    if ((vector.capabilities & Capability.gaps) === 0) return entry;
+    const { firstId, nextId } = describeHistory(this.parts, origin, LIMITS.maxRumorId, peer);
+    return { ...entry, retained: { from: firstId, to: nextId } };
+  }
+
+  /** Returns whether this node has the same messages at both ends of a range. */
+  private has(name: string, { firstId, lastId, digest }: SavedRange): boolean {
+    const origin = this.parts.rumors.find(name);
+    const [first, last] = [origin?.get(firstId)?.content, origin?.get(lastId)?.content];
+    return first !== undefined && last !== undefined && rangeDigest(first, last) === digest;
+  }
+
+  /** Returns whether no message of a range has been skipped, damaged or discarded. */
+  private retains(name: string, { firstId, lastId }: SavedRange): boolean {
+    const origin = this.parts.rumors.find(name);
+    if (origin === undefined || firstId < origin.firstRetainedId) return false;
+    return origin.holes?.overlaps({ from: firstId, to: lastId + 1 }) !== true;
+  }
+}
+
+/** Returns the `SavedRange.digest` of a range, given the content of its first and last message. */
+export function rangeDigest(first: Content, last: Content): number {
+  return fingerprint(`${contentKey(first)}\0${contentKey(last)}`);
+}
+
+/** Maximum number of reports that wait for the disk, which bounds the memory use while the disk is unresponsive. */
+const MAX_WAITING_REPORTS = 256;
