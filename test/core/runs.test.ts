@@ -1,7 +1,7 @@
 // Tests that a node processes a run of rumors as a unit, with the same outcome as for the separate rumors.
 
 import { describe, expect, test, vi } from 'vitest';
-import { Sender } from '../../src/core/delivery/sender.js';
+import { Delivery } from '../../src/core/delivery/delivery.js';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { strategyFactoryFromFunction } from '../../src/core/dissemination/custom-strategy.js';
 import { createContent, NO_ATTRIBUTES } from '../../src/core/protocol/content.js';
@@ -63,7 +63,7 @@ describe('receiving a bundle', () => {
       .receive(a, treeStatus([]), ...messages('Ann', 1))
       .receive(b, treeStatus([{ ...entry, isWanted: true }]))
       .clear();
-    const offer = vi.spyOn(Sender.prototype, 'offer');
+    const offer = vi.spyOn(Delivery.prototype, 'offer');
     harness.run((node) => node.receiveBundle(messages('Ann', 2, 3, 4), a, 100));
     expect(offer).toHaveBeenCalledTimes(1);
     offer.mockRestore();

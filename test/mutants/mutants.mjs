@@ -28,9 +28,9 @@ export const MUTANTS = [
   },
   {
     name: 'ack-covers-one-id-too-many',
-    file: 'src/core/delivery/sender.ts',
-    find: 'transfer.indexOf(nextId)',
-    replace: 'transfer.indexOf(nextId + 1)',
+    file: 'src/core/delivery/link/link.ts',
+    find: 'flight.indexOf(nextId)',
+    replace: 'flight.indexOf(nextId + 1)',
     testFile: 'test/core/mongering.test.ts',
   },
   {
@@ -176,8 +176,8 @@ export const MUTANTS = [
   {
     name: 'false-failure-streams-have-no-congestion-control',
     file: 'src/core/peers/congestion.ts',
-    find: 'get readyAt(): number {',
-    replace: 'get readyAt(): number { return 0;',
+    find: 'readyAt(otherBytes: number): number {',
+    replace: 'readyAt(otherBytes: number): number { return 0;',
     testFile: 'test/simulation/swarm.test.ts',
   },
 

@@ -4,30 +4,32 @@
 // share one Status. Under load, the Status may be delayed to cover more rumors, like a delayed ACK in TCP. For peers
 // that support bundles, the Status may list only the affected origins instead of the full version vector.
 
-import type { Session } from '../peers/session.js';
-import { Capability, DECLINED_ID, type Rumor, type Want, want } from '../protocol/packet.js';
+import { append } from '../collections.js';
+import { DECLINED_ID, type Rumor, type Want, want } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
-import type { Sender } from './sender.js';
-import { fullStatusFor, MAX_CHEAP_STATUS_BYTES, maxStatusBytesFor } from './statuses.js';
+import type { Link, PendingAck } from './link/link.js';
+import type { LinkTable } from './link/link-table.js';
 
 /** Sends the acknowledgments of one node when they are due. */
 export class Acknowledgments implements Timer {
-  /** The sessions that have unacknowledged rumors, or undefined if there are none. */
-  private pending: Session[] | undefined;
+  /** The peers that have unacknowledged rumors, or undefined if there are none. */
+  private pending: Peer[] | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly sender: Sender,
+    private readonly links: LinkTable,
   ) {}
 
   /** Records that a run of `count` rumors from the peer, which ends with `rumor`, needs an acknowledgment. */
-  add(session: Session, rumor: Rumor, isNew: boolean, count: number): void {
-    session.unacknowledgedCount += count;
-    if (session.unacknowledged.push(rumor) === 1) (this.pending ??= []).push(session);
-    if (isNew) session.hasNewRumor = true;
+  add(link: Link, rumor: Rumor, isNew: boolean, count: number): void {
+    if (link.pendingAck === undefined) (this.pending ??= []).push(link.peer);
+    const ack = (link.pendingAck ??= { rumors: [], count: 0, hasNewRumor: false, dueAt: undefined });
+    ack.rumors = append(ack.rumors, rumor);
+    ack.count += count;
+    ack.hasNewRumor ||= isNew;
   }
 
   /** Sends the acknowledgments that are due and arms the timer for the delayed ones. */
@@ -35,10 +37,12 @@ export class Acknowledgments implements Timer {
     const { pending } = this;
     if (pending === undefined) return;
     this.pending = undefined;
-    for (const session of pending) {
-      if (session.unacknowledged.length === 0) continue; // The peer has been removed.
-      if (this.tryDelay(session)) (this.pending ??= []).push(session);
-      else this.acknowledge(session);
+    for (const peer of pending) {
+      const link = this.links.open(peer);
+      if (link?.pendingAck === undefined) continue; // The peer has been removed.
+      if (this.isDelayAllowed(link, link.pendingAck) && this.tryDelay(link.pendingAck))
+        (this.pending ??= []).push(peer);
+      else this.acknowledge(link, link.pendingAck);
     }
     if (this.pending === undefined) this.parts.context.timers.disarm(this);
   }
@@ -47,14 +51,13 @@ export class Acknowledgments implements Timer {
     this.endIteration();
   }
 
-  private tryDelay(session: Session): boolean {
+  private tryDelay(ack: PendingAck): boolean {
     const { now, timers } = this.parts.context;
     const { ackDelay } = this.parts.settings;
-    if (ackDelay === 0 || session.unacknowledgedCount >= MAX_DELAYED_RUMORS || !this.isDelayAllowed(session))
-      return false;
-    session.ackDueAt ??= now + ackDelay;
-    if (session.ackDueAt <= now) return false;
-    timers.armBy(this, session.ackDueAt);
+    if (ackDelay === 0 || ack.count >= MAX_DELAYED_RUMORS) return false;
+    ack.dueAt ??= now + ackDelay;
+    if (ack.dueAt <= now) return false;
+    timers.armBy(this, ack.dueAt);
     return true;
   }
 
@@ -67,75 +70,21 @@ export class Acknowledgments implements Timer {
    * Peers that support bundles expect the delay. For other peers, only the acknowledgments of duplicates are delayed.
    * This throttles a sender whose rumors are already arriving by another path.
    */
-  private isDelayAllowed({ peer, hasNewRumor }: Session): boolean {
-    return this.sender.isLoaded && (!hasNewRumor || this.parts.peers.hasCapability(peer, Capability.bundles));
+  private isDelayAllowed(link: Link, { hasNewRumor }: PendingAck): boolean {
+    return this.links.isLoaded && (!hasNewRumor || link.expectsAckDelay);
   }
 
-  private acknowledge(session: Session): void {
-    const { context, peers, rumors } = this.parts;
-    const { peer, unacknowledged } = session;
+  private acknowledge(link: Link, { rumors, hasNewRumor }: PendingAck): void {
     const origins = new Set<Origin>();
-    const unknown: Rumor[] = [];
-    for (const rumor of unacknowledged) {
-      const origin = rumors.find(rumor.origin);
-      if (origin === undefined) unknown.push(rumor);
+    const unknown: Want[] = [];
+    for (const rumor of rumors) {
+      const origin = this.parts.rumors.find(rumor.origin);
+      if (origin === undefined) unknown.push(want(rumor.origin, this.nextIdFor(rumor)));
       else origins.add(origin);
     }
-    if (peers.hasCapability(peer, Capability.bundles)) this.acknowledgeExtended(session, origins, unknown);
-    else {
-      const rejected = unknown.filter((rumor) => this.nextIdFor(rumor) !== 1);
-      if (this.mayAcknowledge(session, rejected.length === unacknowledged.length))
-        context.outbox.send(fullStatusFor(this.parts, peer, [...origins]), peer);
-    }
-    session.unacknowledged = [];
-    session.unacknowledgedCount = 0;
-    session.hasNewRumor = false;
-    session.ackDueAt = undefined;
-    this.sender.closeIfIdle(session);
-  }
-
-  /**
-   * Returns whether an acknowledgment may be sent now to a peer that does not support bundles. The rate limit prevents
-   * endless exchanges of rumors and Statuses.
-   *
-   * When a Go implementation receives a Status that shows a gap, it sends the missing rumor, and this node acknowledges
-   * that rumor with another Status. If two such exchanges with one peer overlap, every rumor keeps arriving twice,
-   * which is expensive with a large version vector. Skipping the acknowledgment of a duplicate ends one of the two
-   * exchanges.
-   *
-   * The longer interval `ackTimeout` applies in two cases in which the peer would never stop resending. In the first
-   * case, the peer mistakes a truncated version vector for a complete one and resends the omitted origins. In the
-   * second case, this node keeps rejecting the peer's rumors because its origin table is full.
-   */
-  private mayAcknowledge(session: Session, areAllRejected: boolean): boolean {
-    const { context, settings, vector } = this.parts;
-    const bytes = maxStatusBytesFor(this.parts, session.peer);
-    if (!areAllRejected && vector.fits(Math.min(MAX_CHEAP_STATUS_BYTES, bytes))) return true;
-    const minInterval = areAllRejected || !vector.fits(bytes) ? settings.ackTimeout : settings.minRetransmitTimeout;
-    const { acknowledgedAt, hasNewRumor } = session;
-    if (!hasNewRumor && acknowledgedAt !== undefined && context.now - acknowledgedAt < minInterval) return false;
-    session.acknowledgedAt = context.now;
-    return true;
-  }
-
-  /**
-   * Sends an acknowledgment to a peer that supports bundles.
-   *
-   * The acknowledgment normally contains the full version vector, which needs no extra datagram and also serves as
-   * anti-entropy. Under load, it lists only the origins of the acknowledged rumors, because gaps in other origins are
-   * mostly rumors that are still in transit. If the version vector is large, the origins of the acknowledged rumors and
-   * the recently changed origins are listed.
-   */
-  private acknowledgeExtended({ peer }: Session, origins: Set<Origin>, unknown: readonly Rumor[]): void {
-    const { context, rumors, vector } = this.parts;
-    if (!this.sender.isLoaded && unknown.length === 0) {
-      if (vector.fits(MAX_CHEAP_STATUS_BYTES)) return void context.outbox.send(vector.all(), peer);
-      for (const origin of rumors.recentOrigins(context.now - RECENT_CHANGE_WINDOW_MS)) origins.add(origin);
-    }
-    const wants: Want[] = Array.from(origins, (origin) => origin.want);
-    for (const rumor of unknown) wants.push(want(rumor.origin, this.nextIdFor(rumor)));
-    for (let from = 0; from < wants.length; from += MAX_STATUS_ENTRIES)
-      context.outbox.send(vector.withEntries(wants.slice(from, from + MAX_STATUS_ENTRIES)), peer);
+    link.pendingAck = undefined;
+    link.sendAck(origins, unknown, hasNewRumor);
+    this.links.closeIfIdle(link.peer);
   }
 
   /**
@@ -148,12 +97,6 @@ export class Acknowledgments implements Timer {
     return id === 1 ? 2 : 1;
   }
 }
-
-/**
- * How long an origin is included in acknowledgments after a new message from it arrives, in milliseconds. This applies
- * only if the version vector is too large to send in full.
- */
-const RECENT_CHANGE_WINDOW_MS = 1_000;
 
 /** Number of rumors at which an acknowledgment is no longer delayed. */
 const MAX_DELAYED_RUMORS = 48;

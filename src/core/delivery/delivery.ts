@@ -1,37 +1,31 @@
 // The reliable-delivery layer beneath all dissemination strategies (G5 to G17 in docs/reference/protocol.md).
 //
 // A strategy decides which peers get a new rumor. This layer does the rest: it sends rumors within each peer's window
-// and retransmits them (sender.ts), acknowledges received rumors (acknowledgments.ts), and repairs the gaps that a
+// and retransmits them (link/), acknowledges received rumors (acknowledgments.ts), and repairs the gaps that a
 // Status reveals. Comparing a Status with the local version vector (vector-comparison.ts) yields the rumors that the
 // Status acknowledges, the rumors to push because the peer is missing them, and the rumors to pull because this node is
 // missing them.
 //
 // Invariant: a node replies to a Status with another Status only if the reply makes progress.
 
-import { INITIAL_WINDOW_BYTES } from '../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../peers/neighbor.js';
-import type { Session, Transfer } from '../peers/session.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
-import { Capability, type Checkpoint, type Rumor, type Status, type Want } from '../protocol/packet.js';
+import { type Checkpoint, type Rumor, type Status, type Want } from '../protocol/packet.js';
 import type { RumorRun } from '../protocol/rumor-run.js';
 import type { Origin } from '../rumors/origin.js';
-import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
-import { type DeliveryListener, Sender } from './sender.js';
-import { fullStatusFor, type Gap, offerHistory, offerOldest, probeUnvalidatedPeer } from './statuses.js';
+import type { DeliveryListener, GapFilter, Link } from './link/link.js';
+import { LinkTable } from './link/link-table.js';
+import { PeersterLink } from './link/peerster-link.js';
+import { offerHistory, offerOldest } from './statuses.js';
 import { StreamReceiver } from './stream-receiver.js';
 import { MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
 
 /** Lets a dissemination strategy override the default repair actions for a Status. */
-export interface StatusPolicy {
-  /**
-   * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
-   * are not sent in reply to the Status.
-   */
-  isServed(origin: Origin, peer: Peer): boolean;
+export interface StatusPolicy extends GapFilter {
   /**
    * Called if the peer has rumors that this node is missing. `ahead` contains this node's next IDs for those origins.
    * Returns true to suppress the default request.
@@ -41,7 +35,7 @@ export interface StatusPolicy {
 
 /** Reliable delivery of rumors between one node and its neighbors. */
 export class Delivery {
-  private readonly sender: Sender;
+  readonly links: LinkTable;
   private readonly acknowledgments: Acknowledgments;
   /** Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined;
@@ -52,13 +46,13 @@ export class Delivery {
     private readonly parts: NodeComponents,
     listener: DeliveryListener,
   ) {
-    this.sender = new Sender(parts, listener);
-    this.acknowledgments = new Acknowledgments(parts, this.sender);
+    this.links = new LinkTable(parts, listener);
+    this.acknowledgments = new Acknowledgments(parts, this.links);
   }
 
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   get retransmissionCount(): number {
-    return this.sender.retransmissionCount;
+    return this.links.retransmissionCount;
   }
 
   /**
@@ -66,12 +60,12 @@ export class Delivery {
    * neighbor is missing are then still in transit.
    */
   get isLoaded(): boolean {
-    return this.sender.isLoaded;
+    return this.links.isLoaded;
   }
 
   /** Counts published or received rumors toward the node's load. */
   onAccepted(count: number): void {
-    this.sender.load.record(this.parts.context.now, count);
+    this.links.load.record(this.parts.context.now, count);
   }
 
   /**
@@ -83,7 +77,9 @@ export class Delivery {
    * @returns Whether any of the rumors was sent now.
    */
   offer(run: RumorRun, to: Peer, isNew = true): boolean {
-    return this.sender.offer(run, to, isNew, this.streamReceiver?.wasStreamed(run[0]) === true);
+    const origin = this.parts.rumors.find(run[0].origin);
+    const wasStreamed = this.streamReceiver?.wasStreamed(run[0]) === true;
+    return origin !== undefined && this.links.open(to)?.offer(run, origin, isNew, wasStreamed) === true;
   }
 
   /** Offers a rumor to the first `MAX_OFFERED_PEERS` peers, so that it is replicated quickly. */
@@ -98,7 +94,8 @@ export class Delivery {
    * limit blocks the packet.
    */
   sendImmediately(rumor: Rumor, to: Peer): boolean {
-    return this.sender.sendImmediately(rumor, to);
+    const origin = this.parts.rumors.find(rumor.origin);
+    return origin !== undefined && this.links.open(to)?.sendImmediately(origin, rumor) === true;
   }
 
   /**
@@ -111,12 +108,12 @@ export class Delivery {
 
   /** Schedules the acknowledgment of a received rumor, or of a run of `count` rumors that ends with it. */
   acknowledge(rumor: Rumor, from: Peer, isNew: boolean, count = 1): void {
-    const session = this.sender.open(from);
-    if (session === undefined) return;
-    this.acknowledgments.add(session, rumor, isNew, count);
+    const link = this.links.open(from);
+    if (link === undefined) return;
+    this.acknowledgments.add(link, rumor, isNew, count);
     if (this.isLoaded) this.recordPeerHas(rumor, from);
     // A peer that has just delivered a new rumor may be asked for more without waiting (G15).
-    else if (isNew) session.requestedAt = undefined;
+    else if (isNew) link.requestedAt = undefined;
   }
 
   /**
@@ -125,20 +122,17 @@ export class Delivery {
    */
   recordPeerHas({ origin: name, id }: Rumor, peer: Peer): void {
     const origin = this.parts.rumors.find(name);
-    if (origin === undefined || this.parts.rumors.spreadsOutOfOrder) return;
-    const session = this.sender.open(peer);
-    if (session !== undefined) session.nextIds[origin.slot] = Math.max(session.nextIdOf(origin), id + 1);
+    if (origin !== undefined && !this.parts.rumors.spreadsOutOfOrder) this.links.open(peer)?.recordHas(origin, id + 1);
   }
 
   /** Returns whether a peer has failed to respond within `ackTimeout`. */
   isSilent(peer: Peer): boolean {
-    return this.parts.peers.find(peer)?.session?.state === 'silent';
+    return this.links.find(peer)?.isSilent === true;
   }
 
   /** Returns a configured peer that has stopped responding, if any. */
   findSilentPeer(): Peer | undefined {
-    return this.sender.sessions.find(({ state, peer }) => state === 'silent' && this.parts.peers.isConfigured(peer))
-      ?.peer;
+    return this.links.all.find(({ isSilent, peer }) => isSilent && this.parts.peers.isConfigured(peer))?.peer;
   }
 
   /** See `StreamReceiver.onCheckpoint`. */
@@ -147,7 +141,8 @@ export class Delivery {
   }
 
   onCheckpointReport(report: Checkpoint, from: Peer): void {
-    this.sender.streams?.get(from)?.onReport(report);
+    const link = this.links.find(from);
+    if (link instanceof PeersterLink) link.onReport(report);
   }
 
   /** See `StreamReceiver.onWithdrawn`. */
@@ -160,49 +155,37 @@ export class Delivery {
     return this.streamReceiver?.isSupplied(origin) === true;
   }
 
-  /**
-   * Sends a window of an origin's rumors at once, as if the peer had asked for `firstId` in a Status. No stream is used,
-   * because a stream starts at the peer's next ID.
-   */
+  /** Sends an origin's rumors from `firstId` on, which need not be the peer's next ID. */
   sendFrom(name: string, firstId: number, to: Peer): void {
     const origin = this.parts.rumors.find(name);
-    const session = origin && this.sender.open(to);
-    if (origin === undefined || session === undefined) return;
-    session.nextIds[origin.slot] = firstId;
-    session.enqueue(origin, false);
-    this.sender.sendMissing(session);
+    if (origin !== undefined) this.links.open(to)?.sendFrom(origin, firstId);
   }
 
-  /** Sends the acknowledgments of the rumors that arrived during this event-loop iteration, and then the streams. */
+  /** Sends the acknowledgments of the rumors that arrived during this event-loop iteration, and flushes the links. */
   endIteration(): void {
     this.acknowledgments.endIteration();
-    this.sender.flushStreams();
+    this.links.flush();
   }
 
   /** Discards state that has been idle for a long time. */
   prune(): void {
-    this.sender.prune();
+    this.links.prune();
   }
 
   /** Discards the outstanding rumors and acknowledgments of a removed neighbor. */
-  removeNeighbor({ peer, session }: Neighbor): void {
+  removeNeighbor({ peer }: Neighbor): void {
     this.declined?.removePeer(peer);
-    this.sender.closeStream(peer);
-    if (session === undefined) return;
-    session.unacknowledged = [];
-    this.sender.close(session);
+    this.links.close(peer);
   }
 
   /** Forgets which rumors of an origin were sent to a peer, because the peer could not accept them before a gap. */
   forgetSent(origin: Origin, peer: Peer): void {
-    this.parts.peers.find(peer)?.session?.removeOrigin(origin);
-    this.sender.streams?.get(peer)?.remove(origin);
+    this.links.find(peer)?.removeOrigin(origin);
   }
 
   /** Discards the rumors in flight and all other state of an origin, so that its slot can be reused. */
   removeOrigin(origin: Origin): void {
-    for (const session of this.sender.sessions) session.removeOrigin(origin);
-    for (const stream of this.sender.streams?.values() ?? []) stream.remove(origin);
+    for (const link of this.links.all) link.removeOrigin(origin);
   }
 
   /**
@@ -213,7 +196,7 @@ export class Delivery {
     const neighbor = this.parts.peers.find(from);
     if (neighbor === undefined) return [];
     const acknowledged = this.repair(status, neighbor, policy);
-    if (neighbor.session !== undefined) this.sender.closeIfIdle(neighbor.session);
+    this.links.closeIfIdle(from);
     return acknowledged;
   }
 
@@ -222,14 +205,10 @@ export class Delivery {
    * contains only the origin's name (D4 in docs/reference/protocol.md). Returns the acknowledged rumors.
    */
   onRouteRumorAck(name: string, from: Peer): readonly Rumor[] {
-    const session = this.parts.peers.find(from)?.session;
     const origin = this.parts.rumors.find(name);
-    const transfer = origin && session?.transfers.get(origin);
-    if (session === undefined || transfer === undefined) return [];
-    const firstMessage = transfer.inFlight.findIndex(({ rumor }) => rumor.kind === 'rumor');
-    const acknowledged = session.takeInFlight(transfer, firstMessage < 0 ? undefined : firstMessage);
-    this.sender.closeIfIdle(session);
-    return acknowledged;
+    const acknowledged = origin && this.links.find(from)?.onRouteRumorAck(origin);
+    this.links.closeIfIdle(from);
+    return acknowledged ?? [];
   }
 
   private repair(status: Status, neighbor: Neighbor, policy: StatusPolicy | undefined): readonly Rumor[] {
@@ -237,23 +216,33 @@ export class Delivery {
     const needsSync = neighbor.is(NeighborFlag.new | NeighborFlag.returned);
     const hasReturned = neighbor.is(NeighborFlag.returned);
     this.parts.peers.markSynced(peer);
+    const isOpen = this.links.find(peer) !== undefined;
     // Most Statuses in a quiet network end here.
-    if (neighbor.session === undefined && this.parts.vector.isFullVector(status)) return this.emitInSync(peer);
+    if (!isOpen && this.parts.vector.isFullVector(status)) return this.emitInSync(peer);
     const comparison = this.compare(status, peer);
     if (comparison.declined !== undefined) for (const origin of comparison.declined) this.onDeclined(origin, peer);
     if (comparison.offered !== undefined) offerOldest(this.parts, comparison.offered, peer);
     if (this.declined !== undefined && status.scope.kind !== 'listed')
       for (const origin of comparison.listed) this.declined.delete(peer, origin);
     if (comparison.discarded !== undefined) offerHistory(this.parts, comparison.discarded, peer);
-    if (neighbor.session === undefined && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
-    const acknowledged = neighbor.session === undefined ? [] : this.takeAcknowledged(neighbor.session, comparison);
-    const session = this.sender.open(peer) as Session;
+    if (!isOpen && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
+    const link = this.links.open(peer) as Link;
+    const acknowledged = isOpen ? link.onStatus(comparison) : [];
     if (hasReturned || (needsSync && acknowledged.length === 0))
-      session.onReturned(this.needsCatchUp(comparison, peer, hasReturned));
-    else if (session.state === 'silent') session.state = 'replicate';
-    const isStreaming = this.enqueueGaps(session, comparison, policy);
-    this.reply(neighbor, session, comparison, isStreaming, policy);
+      link.onReturned(this.needsCatchUp(comparison, hasReturned));
+    link.isSilent = false;
+    this.reply(link, comparison, policy);
     return acknowledged;
+  }
+
+  /** Pushes the rumors that the peer is missing and pulls the rumors that this node is missing. */
+  private reply(link: Link, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
+    const isUpToDate = !link.repair(comparison, policy);
+    if (comparison.ahead.length === 0) {
+      if (isUpToDate && !comparison.isSampled) this.emitInSync(link.peer);
+    } else if (!policy?.onAhead(comparison.ahead, link.peer) && (isUpToDate || link.requestsEagerly))
+      this.requestMissing(link, comparison);
+    link.onReplied?.();
   }
 
   private compare(status: Status, from: Peer): VectorComparison {
@@ -280,120 +269,8 @@ export class Delivery {
    * Returns whether a peer is so far behind that its missing rumors must be sent at a limited rate. This does not apply
    * to a new peer while the node is under load, because that peer is probably missing only the current burst of rumors.
    */
-  private needsCatchUp({ behindCount }: VectorComparison, peer: Peer, hasReturned: boolean): boolean {
-    if (this.sender.canStream(peer)) return false;
+  private needsCatchUp({ behindCount }: VectorComparison, hasReturned: boolean): boolean {
     return behindCount > this.parts.settings.catchUpThreshold && (hasReturned || !this.isLoaded);
-  }
-
-  /** Updates the session from a Status and returns the rumors that the Status acknowledges. */
-  private takeAcknowledged(session: Session, { listed, nextIds }: VectorComparison): readonly Rumor[] {
-    session.onHeard(this.parts.context.now);
-    const acknowledged: Rumor[] = [];
-    for (const origin of listed) {
-      if (session.nextIds[origin.slot] === undefined) continue;
-      for (const rumor of this.sender.onAcknowledged(session, origin, nextIds[origin.slot] as number))
-        acknowledged.push(rumor);
-    }
-    return acknowledged;
-  }
-
-  /**
-   * Queues the origins whose rumors the peer is missing. Returns whether a stream is responsible for any of them.
-   *
-   * If the queue is full, an origin that appears in the peer's Status evicts a random origin. Listed origins have
-   * priority because the peer already tracks them, whereas it may have no room for new origins.
-   */
-  private enqueueGaps(session: Session, comparison: VectorComparison, policy: StatusPolicy | undefined): boolean {
-    const { listed, behind, unlistedFrom } = comparison;
-    const { peers, context } = this.parts;
-    const isRestricted = this.sender.sessionCount > MAX_UNRESTRICTED_SESSIONS || peers.isUnvalidated(session.peer);
-    const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
-    const needsStream = this.sender.canStream(session.peer) && this.exceedsWindow(session, behind);
-    let isStreaming = false;
-    const enqueue = ({ origin, from }: Gap): void => {
-      if (policy?.isServed(origin, session.peer)) return;
-      if (needsStream || this.sender.streams?.get(session.peer)?.endOf(origin)) {
-        isStreaming = true;
-        return this.sender.stream(session, origin, from, origin.nextId, 'repair');
-      }
-      if (session.queue.length >= capacity && !session.transfers.get(origin)?.isQueued)
-        session.evict(context.random.below(session.queue.length));
-      session.nextIds[origin.slot] = from;
-      session.enqueue(origin, false);
-    };
-    for (let at = 0; at < unlistedFrom; at++) enqueue(behind[at] as Gap);
-    const count = behind.length - unlistedFrom;
-    const first = listed.length >= MIN_TRUNCATED_ENTRIES && count > 0 ? context.random.below(count) : 0;
-    for (let step = 0; step < count && session.queue.length < capacity; step++)
-      enqueue(behind[unlistedFrom + ((first + step) % count)] as Gap);
-    return isStreaming;
-  }
-
-  /**
-   * Returns whether the rumors that a peer is missing need a stream. A stream takes one more round trip, but lets the peer
-   * choose one of the neighbors that could send the rumors.
-   */
-  private exceedsWindow(session: Session, gaps: readonly Gap[]): boolean {
-    let room = INITIAL_WINDOW_BYTES + session.inFlightBytes;
-    for (const { origin, from } of gaps)
-      for (let id = from; id < origin.nextId; id++) {
-        const rumor = origin.get(id, 'cached');
-        if (rumor === undefined || (room -= this.sender.sizeOf(rumor)) < 0) return true;
-      }
-    return false;
-  }
-
-  /** Pushes the rumors that the peer is missing and pulls the rumors that this node is missing. */
-  private reply(
-    neighbor: Neighbor,
-    session: Session,
-    comparison: VectorComparison,
-    isStreaming: boolean,
-    policy?: StatusPolicy,
-  ): void {
-    const { peer } = neighbor;
-    if (session.queue.length > 0) this.sendMissing(neighbor, session);
-    const isUpToDate = session.queue.length === 0 && !isStreaming;
-    if (isUpToDate) session.state = 'replicate';
-    if (comparison.ahead.length === 0) {
-      if (isUpToDate && !comparison.isSampled) this.emitInSync(peer);
-    } else if (!policy?.onAhead(comparison.ahead, peer)) {
-      // Normally, this node first sends the rumors that the peer is missing, and requests its own missing rumors when a
-      // later Status lists them again. A peer that supports bundles acknowledges with partial Statuses, which may omit
-      // those origins, so the request to such a peer cannot wait.
-      if (isUpToDate || session.state === 'catch-up' || neighbor.supports(Capability.bundles))
-        this.requestMissing(session, comparison);
-    }
-    if (!isUpToDate && session.inFlightCount === 0 && this.parts.peers.isUnvalidated(peer)) this.defer(session);
-  }
-
-  /**
-   * Sends queued rumors. A peer that supports bundles first receives this node's capabilities, once, so that it can
-   * batch its acknowledgments. Unvalidated peers do not, because very few bytes may be sent to them. Those bytes are
-   * better spent on a rumor, whose acknowledgment validates the peer's address.
-   */
-  private sendMissing(neighbor: Neighbor, session: Session): void {
-    const { context, peers, vector } = this.parts;
-    const { peer } = neighbor;
-    if (neighbor.supports(Capability.bundles) && !neighbor.is(NeighborFlag.greeted) && !peers.isUnvalidated(peer)) {
-      neighbor.set(NeighborFlag.greeted, true);
-      context.outbox.send(vector.withEntries([]), peer);
-    }
-    this.sender.sendMissing(session);
-  }
-
-  /**
-   * Handles an unvalidated peer to which the amplification limit allows no rumor to be sent yet. Clears the send queue
-   * and sends small Statuses, because each reply from the peer raises the limit. A peer that supports extensions
-   * receives an address challenge instead (see `challengeIfUnvalidated`).
-   */
-  private defer(session: Session): void {
-    const shorter = (a: Transfer, b: Transfer): Transfer => (b.origin.name.length < a.origin.name.length ? b : a);
-    const { origin } = session.queue.reduce(shorter);
-    const missing = origin.get(session.nextIdOf(origin));
-    session.clearQueue();
-    if (missing !== undefined && !this.parts.peers.hasCapability(session.peer, Capability.bundles))
-      probeUnvalidatedPeer(this.parts, session.peer, missing, origin);
   }
 
   /**
@@ -403,19 +280,13 @@ export class Delivery {
    * The limit does not apply if this node has no rumors yet and is replying to a partial Status. In that case, the peer
    * has not validated this node's address and needs a reply to every probe (see `probeUnvalidatedPeer`).
    */
-  private requestMissing(session: Session, comparison: VectorComparison): void {
+  private requestMissing(link: Link, comparison: VectorComparison): void {
     const { context, rumors, settings } = this.parts;
-    const { peer, requestedAt } = session;
+    const { peer, requestedAt } = link;
     const isProbeReply = comparison.status.scope.kind === 'listed' && rumors.version === 0;
     if (!isProbeReply && requestedAt !== undefined && context.now - requestedAt < settings.minStatusReplyInterval)
       return;
-    if (context.outbox.send(this.buildRequest(peer, comparison), peer)) session.requestedAt = context.now;
-  }
-
-  private buildRequest(peer: Peer, { ahead, listed }: VectorComparison): Status {
-    return this.parts.peers.hasCapability(peer, Capability.bundles)
-      ? this.parts.vector.withEntries(ahead.slice(0, MAX_STATUS_ENTRIES))
-      : fullStatusFor(this.parts, peer, listed);
+    if (context.outbox.send(link.buildRequest(comparison), peer)) link.requestedAt = context.now;
   }
 
   /** Emits an `in-sync` event and returns an empty list of acknowledged rumors. */
@@ -425,25 +296,6 @@ export class Delivery {
     return [];
   }
 }
-
-/**
- * Maximum number of origins in the send queue of a peer that is behind. Further origins are queued after the peer's
- * next Status.
- */
-const MAX_BEHIND_ORIGINS = 4_096;
-
-/**
- * Reduced size limit of the send queue, which applies to unvalidated peers and when the node has many sessions. Without
- * it, an attacker could exhaust memory by requesting all origins from many addresses.
- */
-const MAX_BEHIND_ORIGINS_RESTRICTED = 64;
-const MAX_UNRESTRICTED_SESSIONS = 128;
-
-/**
- * Number of entries at which a Status may have been truncated to fit a datagram. Its sender may then already have some
- * of the omitted origins. This node therefore starts at a random origin when it sends their rumors.
- */
-const MIN_TRUNCATED_ENTRIES = 128;
 
 /** Maximum number of peers that `offerToAll` offers a rumor to. */
 const MAX_OFFERED_PEERS = 64;

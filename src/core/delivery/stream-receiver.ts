@@ -1,4 +1,4 @@
-// Answers the checkpoints of streams (see stream.ts), and chooses the one neighbor that may stream each origin.
+// Answers the checkpoints of streams (see link/peerster-link.ts), and chooses the one neighbor that may stream each origin.
 //
 // Several neighbors often have the rumors that a node is missing. The first neighbor to ask becomes the origin's
 // supplier, and the others are refused for as long as the supplier has more rumors and this node makes progress. During

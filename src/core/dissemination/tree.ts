@@ -223,11 +223,11 @@ export class Tree implements Dissemination, StatusPolicy {
     const link = this.linkTo(from);
     if (link === undefined) return this.onStatus(statusOf(entries), from);
     // The entries also serve as a Status. They acknowledge outstanding rumors and request the wanted origins.
-    const transfers = peers.find(from)?.session?.transfers;
+    const outgoing = this.delivery.links.find(from);
     const relevant = entries.filter((entry) => {
       const origin = rumors.find(entry.origin);
       this.onEntry(entry, origin, link);
-      return entry.isWanted || (origin !== undefined && transfers?.has(origin));
+      return entry.isWanted || (origin !== undefined && outgoing?.awaits(origin));
     });
     const policy = { isServed: ({ slot }: Origin) => link.subscriptions[slot] === false, onAhead: () => true };
     for (const rumor of this.delivery.onStatus(statusOf(relevant), from, policy)) this.continueMongering(rumor, from);

@@ -85,9 +85,9 @@ export class CongestionController {
 
   constructor(private readonly rtt: RoundTripTime) {}
 
-  /** Earliest time at which more data may be sent, or Infinity while the window is full. */
-  get readyAt(): number {
-    return this.bytesInFlight < this.window ? this.pacedUntil : Number.POSITIVE_INFINITY;
+  /** Returns when more data may be sent, or Infinity if the window is full. `otherBytes` occupy the window too. */
+  readyAt(otherBytes: number): number {
+    return this.bytesInFlight + otherBytes < this.window ? this.pacedUntil : Number.POSITIVE_INFINITY;
   }
 
   /** Records that data is waiting because `readyAt` has not come. */

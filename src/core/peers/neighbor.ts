@@ -1,14 +1,13 @@
 // The record that a node keeps for each neighbor.
 //
-// All per-neighbor state is reached from this record, so removing a neighbor means dropping its record. The record is
-// created at the first exchange. It has two optional parts, which a neighbor pays for only while it uses them: the
-// `Session` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has joined a
+// The record is created at the first exchange. A neighbor pays for further state only while it uses it: a `Link` in the
+// `LinkTable` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has joined a
 // broadcast tree. State per neighbor and origin is stored in arrays of plain values that are indexed by `Origin.slot`.
 
 import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Progress } from './progress.js';
-import type { Session } from './session.js';
+import type { RoundTripTime } from './congestion.js';
 
 /** The yes-or-no properties of a `Neighbor`. They share one number, to save memory in large simulations. */
 export const NeighborFlag = {
@@ -42,7 +41,8 @@ export class Neighbor {
   respondedAt = 0;
   /** Rate of the peer's unsolicited Statuses, in the encoding of reachability.ts. */
   statusRate = 0;
-  session: Session | undefined;
+  /** A member's round-trip estimate, which outlives its `Link`. The field is only declared, so that it takes no space. */
+  declare rtt?: RoundTripTime;
   tree: TreeLink | undefined;
   /** Exists once this node tracks the peer's progress. The field is only declared, so that it takes no space. */
   declare progress?: Progress | undefined;

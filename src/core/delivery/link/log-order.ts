@@ -4,8 +4,8 @@
 // would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a slice,
 // each origin's rumors stay together, because runs are cheaper to acknowledge and to store.
 
-import type { Origin } from '../rumors/origin.js';
-import type { RumorStore } from '../rumors/rumor-store.js';
+import type { Origin } from '../../rumors/origin.js';
+import type { RumorStore } from '../../rumors/rumor-store.js';
 
 /** The slice of the log that is being sent to one neighbor. Messages that are newer than this object never wait. */
 export class LogOrder {
@@ -29,6 +29,11 @@ export class LogOrder {
     return position < this.end;
   }
 
+  /** Returns whether the slice has moved past a position of the history. */
+  hasPassed(position: number): boolean {
+    return position >= 0 && position < this.start;
+  }
+
   /** Returns whether a position is at most one slice away, so that the sender should prepare to send it. */
   isDueSoon(position: number): boolean {
     return position < this.end + this.maxLength;
@@ -44,16 +49,15 @@ export class LogOrder {
   }
 
   /**
-   * Moves the slice to the oldest unsent rumor, unless the slice contains that rumor. Returns whether it has moved.
+   * Moves the slice to the oldest unsent rumor, unless the slice contains that rumor.
    *
    * @param positions The position of each origin's first unsent rumor.
    */
-  advance(positions: readonly number[]): boolean {
+  advance(positions: readonly number[]): void {
     const first = Math.min(...positions.filter((position) => position >= 0));
-    if (first >= this.historyEnd || (first >= this.start && first < this.end)) return false;
+    if (first >= this.historyEnd || (first >= this.start && first < this.end)) return;
     this.start = first;
     this.end = first + Math.ceil(Math.min(this.maxLength, (this.historyEnd - first) * MAX_REMAINDER_FRACTION));
-    return true;
   }
 
   private get maxLength(): number {

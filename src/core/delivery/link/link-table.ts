@@ -1,0 +1,125 @@
+// The open links of one node.
+//
+// Links are short-lived, because most neighbors are idle. Without load, a link is closed as soon as nothing is outstanding.
+
+import { LoadMeter, Pacer } from '../../peers/meters.js';
+import { Capability } from '../../protocol/packet.js';
+import { type Peer } from '../../protocol/peer.js';
+import { type Timer } from '../../protocol/timers.js';
+import { type NodeComponents } from '../components.js';
+import { CourseLink } from './course-link.js';
+import { type DeliveryListener, Link, type LinkHost } from './link.js';
+import { PeersterLink } from './peerster-link.js';
+
+/** Opens the right kind of link for each neighbor, and runs the timer and the rate limits that the links share. */
+export class LinkTable implements LinkHost, Timer {
+  retransmissionCount = 0;
+  readonly load = new LoadMeter();
+  /** Undefined while no link is open. */
+  private links: Map<Peer, Link> | undefined;
+  private woken: Set<{ flush(): void }> | undefined;
+  private catchUpPacer: Pacer | undefined;
+  private redundantPacer: Pacer | undefined;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    readonly listener: DeliveryListener,
+  ) {}
+
+  get isLoaded(): boolean {
+    return this.load.isHigh(this.parts.context.now);
+  }
+
+  get size(): number {
+    return this.links?.size ?? 0;
+  }
+
+  /** A snapshot of the open links, which can be iterated while links open and close. */
+  get all(): readonly Link[] {
+    return this.links === undefined ? [] : [...this.links.values()];
+  }
+
+  find(peer: Peer): Link | undefined {
+    return this.links?.get(peer);
+  }
+
+  /** Returns the link that suits a peer's capabilities, or undefined if the peer has been removed. */
+  open(peer: Peer): Link | undefined {
+    const neighbor = this.parts.peers.open(peer);
+    if (neighbor === undefined) return undefined;
+    const kind = neighbor.supports(Capability.bundles) ? PeersterLink : CourseLink;
+    const previous = this.find(peer);
+    const link = previous instanceof kind ? previous : new kind(this.parts, this, peer);
+    if (link !== previous) {
+      (this.links ??= new Map()).set(peer, link);
+      if (previous !== undefined) link.takeOver(previous);
+    }
+    link.usedAt = this.parts.context.now;
+    return link;
+  }
+
+  closeIfIdle(peer: Peer): void {
+    if (this.find(peer)?.isDisposable) this.close(peer);
+  }
+
+  close(peer: Peer): void {
+    this.find(peer)?.close();
+    if (!this.links?.delete(peer) || this.links.size > 0) return;
+    this.links = undefined;
+    this.parts.context.timers.disarm(this);
+  }
+
+  /** Closes links that have been idle for a long time and prunes the others. */
+  prune(): void {
+    const { now } = this.parts.context;
+    for (const link of this.all) {
+      const limit = link.isSilent ? SILENT_IDLE_TIMEOUT_MS : IDLE_TIMEOUT_MS;
+      if (link.usedAt < now - limit && link.isIdle) this.close(link.peer);
+      else link.prune();
+    }
+  }
+
+  wake(link: { flush(): void }): void {
+    (this.woken ??= new Set()).add(link);
+  }
+
+  /** Flushes the links that were woken during this event-loop iteration. */
+  flush(): void {
+    if (this.woken === undefined) return;
+    for (const link of this.woken) link.flush();
+    this.woken = undefined;
+  }
+
+  armBy(time: number): void {
+    this.parts.context.timers.armBy(this, time);
+  }
+
+  fire(now: number): void {
+    for (const link of this.all) link.onTimer(now);
+    let next = Number.POSITIVE_INFINITY;
+    for (const link of this.all) if (!link.isIdle) next = Math.min(next, link.dueAt);
+    this.armBy(Math.max(next, now + 1));
+  }
+
+  allowsRedundant(): boolean {
+    const { now } = this.parts.context;
+    this.redundantPacer ??= new Pacer(this.parts.settings.redundantRate, 250);
+    if (!this.redundantPacer.isReady(now)) return false;
+    this.redundantPacer.spend(now, 1);
+    return true;
+  }
+
+  get catchUp(): Pacer {
+    this.catchUpPacer ??= new Pacer(this.parts.settings.catchUpRate, 20);
+    return this.catchUpPacer;
+  }
+}
+
+/** Idle time after which a link is closed, in milliseconds. */
+const IDLE_TIMEOUT_MS = 5_000;
+
+/**
+ * Idle time after which the link to an unresponsive peer is closed, in milliseconds. While the link is open,
+ * anti-entropy may send additional Statuses to the peer.
+ */
+const SILENT_IDLE_TIMEOUT_MS = 60_000;

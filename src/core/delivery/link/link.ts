@@ -1,0 +1,466 @@
+// What both kinds of link have in common. See docs/design/link.md, and "Sending under load" in
+// docs/reference/protocol.md.
+//
+// A rumor that finds room in the window is sent at once, and stays in its origin's `Flight` until a Status acknowledges
+// it or `ackTimeout` expires. The strategy learns of either outcome, which drives rumor mongering. `CourseLink` and
+// `PeersterLink` decide how large the window is, where the other rumors wait, and how losses are repaired.
+//
+// Invariant: an origin has a `Flight` exactly while it has rumors in flight or is in the queue of a `CourseLink`.
+
+import { append, lowerBound } from '../../collections.js';
+import { Pacer } from '../../peers/meters.js';
+import { type Rumor, type Status, type Want } from '../../protocol/packet.js';
+import { type Peer } from '../../protocol/peer.js';
+import { lastOf, type RumorRun } from '../../protocol/rumor-run.js';
+import { type Origin } from '../../rumors/origin.js';
+import { type NodeComponents } from '../components.js';
+import { probeUnvalidatedPeer } from '../statuses.js';
+import { type VectorComparison } from '../vector-comparison.js';
+
+/** Time of an event that has not happened. It is earlier than any other time. */
+const NEVER = Number.NEGATIVE_INFINITY;
+
+/** Number of unacknowledged rumors at which a link counts as busy. */
+const BUSY_THRESHOLD = 4;
+
+/** Number of origin slots above which `prune` discards what is known about idle origins. */
+const MAX_RETAINED_ORIGINS = 64;
+
+/** A rumor that has been sent but not acknowledged. */
+interface InFlight {
+  readonly rumor: Rumor;
+  /** Encoded size of the rumor, or 0 once a checkpoint accounts for it. */
+  bytes: number;
+  /** Time of the last transmission. */
+  sentAt: number;
+}
+
+/** The outstanding rumors of one origin to one peer. */
+export class Flight {
+  /** The rumors in flight, in ascending order of ID. */
+  inFlight: InFlight[] = [];
+  /** Whether the origin is in the send queue of a `CourseLink`. */
+  isQueued = false;
+  /** Number of times that the peer's first missing rumor has been retransmitted since `retriedSince`. */
+  retries = 0;
+  retriedSince = 0;
+  /** Time until which the origin's missing rumors are not sent (L9). */
+  suspendedUntil = 0;
+
+  constructor(readonly origin: Origin) {}
+
+  /** Returns the time at which a rumor was last sent, or -Infinity if the rumor is not in flight. */
+  sentAt(id: number): number {
+    const found = this.inFlight[this.indexOf(id)];
+    return found?.rumor.id === id ? found.sentAt : NEVER;
+  }
+
+  /** Returns the index of the first rumor in flight whose ID is at least `id`. */
+  indexOf(id: number): number {
+    const { inFlight } = this;
+    return lowerBound(0, inFlight.length, (index) => (inFlight[index] as InFlight).rumor.id < id);
+  }
+}
+
+/** The callbacks through which the delivery layer consults the dissemination strategy. */
+export interface DeliveryListener {
+  /** Called when a peer has not acknowledged a rumor within `ackTimeout`. */
+  onTimeout?(rumor: Rumor, peer: Peer): void;
+  /** Called when a report acknowledges a rumor that was sent at once, or the last of the queued rumors. */
+  onStreamed?(rumor: Rumor, peer: Peer): void;
+  /**
+   * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
+   * retransmission timeout, like `max_ack_delay` in RFC 9002.
+   */
+  ackDelayOf?(peer: Peer): number;
+}
+
+/** The state and services that all links of a node share. */
+export interface LinkHost {
+  readonly listener: DeliveryListener;
+  /** Number of open links. */
+  readonly size: number;
+  /** Whether this node is currently accepting rumors at a high rate. */
+  readonly isLoaded: boolean;
+  /** The rate limiter for all course neighbors that are catching up. */
+  readonly catchUp: Pacer;
+  /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
+  retransmissionCount: number;
+  /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
+  allowsRedundant(): boolean;
+  /** Calls `Link.onTimer` no later than `time`. */
+  armBy(time: number): void;
+  /** Flushes a link at the end of this event-loop iteration. */
+  wake(link: { flush(): void }): void;
+}
+
+/** Selects the gaps that a link repairs. */
+export interface GapFilter {
+  /**
+   * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
+   * are not sent in reply to the Status.
+   */
+  isServed(origin: Origin, peer: Peer): boolean;
+}
+
+/** The rumors from a peer that this node has not acknowledged yet. */
+export interface PendingAck {
+  /** The last rumor of each run. */
+  rumors: Rumor[];
+  /** Number of rumors in those runs. */
+  count: number;
+  /** Whether at least one of the rumors was new to this node. */
+  hasNewRumor: boolean;
+  /** Deadline of the acknowledgment, or undefined if it has not been delayed. */
+  dueAt: number | undefined;
+}
+
+/** The rumors and acknowledgments that are outstanding with one neighbor. Times are monotonic milliseconds. */
+export abstract class Link {
+  /** Time of the last activity in either direction. */
+  usedAt = 0;
+  /** Whether the peer has not responded for `ackTimeout`. */
+  isSilent = false;
+  pendingAck: PendingAck | undefined;
+  /** Time of the last request for missing rumors, or undefined if the next request is not rate-limited. */
+  requestedAt: number | undefined;
+  /**
+   * For each origin slot, the first ID that the peer may be missing. Undefined for origins that are not tracked. The
+   * array starts with one slot (see `append`).
+   */
+  protected nextIds: (number | undefined)[] = [undefined];
+  /** For each origin slot, the last time at which the peer got most of that origin's rumors from other nodes. */
+  protected servedByOthersAt: (number | undefined)[] = [];
+  protected readonly flights = new Map<Origin, Flight>();
+  /** Number and size of the rumors in flight, summed over all origins. */
+  protected inFlightCount = 0;
+  protected inFlightBytes = 0;
+  /** Time at which `inFlightCount` last rose from zero. */
+  protected inFlightSince = 0;
+  /**
+   * Whether the link has ever had `BUSY_THRESHOLD` rumors in flight. A busy link retransmits after a timeout that
+   * is based on the round-trip time, instead of waiting for `ackTimeout`.
+   */
+  protected isBusy = false;
+  /** Time of the peer's last Status with a version vector, or -1 if there was none. */
+  protected heardAt = -1;
+  /** Time of the first rumor that was sent after the peer's last Status, or undefined if no response is pending. */
+  protected unansweredSince: number | undefined;
+
+  constructor(
+    protected readonly parts: NodeComponents,
+    protected readonly host: LinkHost,
+    readonly peer: Peer,
+  ) {}
+
+  /** Sends the rumors that a Status shows to be missing. Returns whether any of them are outstanding. */
+  abstract repair(comparison: VectorComparison, filter: GapFilter | undefined): boolean;
+  /** Sends an origin's rumors from `firstId` on, whatever the peer's next ID is. */
+  abstract sendFrom(origin: Origin, firstId: number): void;
+  /** Returns the Status that asks for the rumors that this node is missing. */
+  abstract buildRequest(comparison: VectorComparison): Status;
+  /** Whether a request may be sent while the peer is still missing rumors itself. */
+  abstract get requestsEagerly(): boolean;
+  /** Whether the peer expects acknowledgments to be delayed under load. */
+  abstract get expectsAckDelay(): boolean;
+  /** Acknowledges rumors. `unknown` has the entries for the rumors whose origins this node does not store. */
+  abstract sendAck(origins: Set<Origin>, unknown: readonly Want[], hasNewRumor: boolean): void;
+  /** Called after this node has sent its whole reply to a Status. */
+  onReplied?(): void;
+  /** Whether a rumor may be sent at once. */
+  protected abstract get hasWindowSpace(): boolean;
+  /** Queues an origin's rumors below `end`. `isNew` is false after a coin flip. */
+  protected abstract defer(origin: Origin, end: number, isNew: boolean): void;
+  /** Returns when to call `recover` if the oldest rumor in flight was sent at `sentAt`, or Infinity. */
+  protected abstract recoverAt(sentAt: number): number;
+  /** Acts on an overdue acknowledgment. */
+  protected abstract recover(now: number): void;
+
+  /** Whether no rumors are in flight or queued. */
+  get isIdle(): boolean {
+    return this.flights.size === 0;
+  }
+
+  /** Whether the link records nothing that is still useful, such as heavy traffic, silence or a rate limit. */
+  get isDisposable(): boolean {
+    if (!this.isIdle || this.pendingAck !== undefined || this.isBusy || this.isSilent || this.host.isLoaded)
+      return false;
+    const { context, settings } = this.parts;
+    return context.now - (this.requestedAt ?? NEVER) >= settings.minStatusReplyInterval;
+  }
+
+  /** Continues the work of the other kind of link, after the peer's capabilities have changed. */
+  takeOver(previous: Link): void {
+    const { isSilent, pendingAck, requestedAt, nextIds, heardAt, unansweredSince } = previous;
+    for (const { origin, inFlight } of previous.flights.values())
+      for (const { rumor, sentAt } of inFlight) this.onSent(origin, rumor, sentAt);
+    Object.assign(this, { isSilent, pendingAck, requestedAt, nextIds, heardAt, unansweredSince });
+    for (const { origin, isQueued } of previous.flights.values()) if (isQueued) this.defer(origin, origin.nextId, true);
+    previous.close();
+  }
+
+  /** Stops all activity of the link. */
+  close(): void {
+    this.pendingAck = undefined;
+  }
+
+  // Sending.
+
+  /** See `Delivery.offer`. */
+  offer(run: RumorRun, origin: Origin, isNew: boolean, _wasStreamed: boolean): boolean {
+    const { context, settings } = this.parts;
+    const nextId = (this.nextIds[origin.slot] ??= run[0].id);
+    const flight = this.flights.get(origin);
+    let isSent = false;
+    for (const rumor of run) {
+      const isMissing = rumor.id >= nextId;
+      if (flight !== undefined && flight.sentAt(rumor.id) > context.now - settings.ackTimeout) continue;
+      if ((!isMissing || (!isNew && this.isKnownToHave(rumor))) && !this.host.allowsRedundant()) continue;
+      const hasSpace = isNew ? this.hasWindowSpace : this.mayRepeat;
+      if (isMissing && !hasSpace) {
+        // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
+        // timeout. The peer's next Status will reveal what it is missing.
+        if (!this.isSilent) this.defer(origin, lastOf(run).id + 1, isNew);
+        break;
+      }
+      if (!hasSpace) continue;
+      if (isNew ? this.monger(origin, rumor) : this.send(origin, rumor)) isSent = true;
+      else if (isNew) probeUnvalidatedPeer(this.parts, this.peer, rumor, origin);
+    }
+    if (isSent) this.schedule();
+    return isSent;
+  }
+
+  /** See `Delivery.sendImmediately`. */
+  sendImmediately(origin: Origin, rumor: Rumor): boolean {
+    this.nextIds[origin.slot] ??= rumor.id;
+    const isSent = this.send(origin, rumor);
+    if (isSent) this.schedule();
+    return isSent;
+  }
+
+  /** Sends a rumor and emits a `mongering` event. Returns false if the amplification limit blocks the packet. */
+  protected monger(origin: Origin, rumor: Rumor): boolean {
+    const { outbox } = this.parts.context;
+    if (!this.send(origin, rumor)) return false;
+    if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: this.peer });
+    return true;
+  }
+
+  private send(origin: Origin, rumor: Rumor): boolean {
+    const { now, outbox } = this.parts.context;
+    if (!outbox.send(rumor, this.peer)) return false;
+    if (this.onSent(origin, rumor, now) !== NEVER) this.host.retransmissionCount++;
+    return true;
+  }
+
+  /** Records that a rumor is in flight. Returns its previous send time, or -Infinity for a first transmission. */
+  protected onSent(origin: Origin, rumor: Rumor, now: number): number {
+    const flight = this.flightOf(origin);
+    const at = flight.indexOf(rumor.id);
+    const next = flight.inFlight[at];
+    const bytes = rumorSize(this.parts, rumor);
+    const sent = { rumor, bytes, sentAt: now };
+    this.usedAt = now;
+    this.unansweredSince ??= now;
+    if (next?.rumor.id === rumor.id) {
+      this.inFlightBytes += bytes - next.bytes;
+      flight.inFlight[at] = sent;
+      return next.sentAt;
+    }
+    if (next === undefined) flight.inFlight = append(flight.inFlight, sent);
+    else flight.inFlight.splice(at, 0, sent);
+    this.inFlightBytes += bytes;
+    if (this.inFlightCount++ === 0) this.inFlightSince = now;
+    if (this.inFlightCount >= BUSY_THRESHOLD) this.isBusy = true;
+    return NEVER;
+  }
+
+  /**
+   * Returns whether mongering may forward a rumor to this peer after a coin flip. The send window must have space.
+   * Under load, nothing else may be in flight to the peer.
+   */
+  private get mayRepeat(): boolean {
+    return this.hasWindowSpace && (this.inFlightCount === 0 || !this.host.isLoaded);
+  }
+
+  private isKnownToHave(rumor: Rumor): boolean {
+    if (this.host.isLoaded) return false;
+    const entry = this.parts.rumors.recentEntry(rumor);
+    return (
+      entry !== undefined && (entry.receivedFrom === this.peer || !this.parts.peers.mayBeBehind(this.peer, entry.at))
+    );
+  }
+
+  /**
+   * Returns whether other neighbors are already sending this origin's rumors to the peer. Under load, several nodes see
+   * the same gap at once, so this node waits until the peer stops making progress.
+   */
+  protected isServedByOthers(origin: Origin): boolean {
+    const servedAt = this.servedByOthersAt[origin.slot];
+    if (servedAt === undefined) return false;
+    return this.parts.context.now - servedAt < this.parts.settings.suppressionDelay && this.host.isLoaded;
+  }
+
+  // Acknowledgments.
+
+  /** Returns the first ID of an origin that the peer may be missing. */
+  nextIdOf(origin: Origin): number {
+    return this.nextIds[origin.slot] ?? 1;
+  }
+
+  /** Records that the peer has an origin's rumors below `nextId`, without acknowledging any. */
+  recordHas(origin: Origin, nextId: number): void {
+    this.nextIds[origin.slot] = Math.max(this.nextIdOf(origin), nextId);
+  }
+
+  /** Returns whether the link is waiting for a Status that lists an origin. */
+  awaits(origin: Origin): boolean {
+    return this.flights.has(origin);
+  }
+
+  /** Updates the link from a Status and returns the rumors that the Status acknowledges. */
+  onStatus({ listed, nextIds }: VectorComparison): readonly Rumor[] {
+    this.onHeard(this.parts.context.now);
+    const acknowledged: Rumor[] = [];
+    for (const origin of listed) {
+      if (this.nextIds[origin.slot] === undefined) continue;
+      for (const rumor of this.onAcknowledged(origin, nextIds[origin.slot] as number)) acknowledged.push(rumor);
+    }
+    return acknowledged;
+  }
+
+  /** See `Delivery.onRouteRumorAck`. */
+  onRouteRumorAck(origin: Origin): readonly Rumor[] {
+    const flight = this.flights.get(origin);
+    if (flight === undefined) return [];
+    const firstMessage = flight.inFlight.findIndex(({ rumor }) => rumor.kind === 'rumor');
+    return this.takeInFlight(flight, firstMessage < 0 ? undefined : firstMessage);
+  }
+
+  /** Handles the peer's first Status after an absence. Rumors in flight to a silent peer are considered lost. */
+  onReturned(_isFarBehind: boolean): void {
+    if (this.isSilent) for (const flight of this.flights.values()) this.takeInFlight(flight);
+  }
+
+  /** Records that a Status or a report has arrived from the peer. */
+  protected onHeard(now: number): void {
+    this.heardAt = this.usedAt = now;
+    this.unansweredSince = undefined;
+  }
+
+  /** Records that the peer has all rumors of an origin below `nextId`. Returns the newly acknowledged rumors. */
+  protected onAcknowledged(origin: Origin, nextId: number): readonly Rumor[] {
+    const { now } = this.parts.context;
+    const gained = nextId - this.nextIdOf(origin);
+    const flight = this.flights.get(origin);
+    this.nextIds[origin.slot] = nextId;
+    const acknowledged = flight === undefined ? [] : this.takeInFlight(flight, flight.indexOf(nextId));
+    if (acknowledged.length < gained * MIN_OWN_FRACTION && this.host.isLoaded) this.servedByOthersAt[origin.slot] = now;
+    return acknowledged;
+  }
+
+  /** Removes and returns the first `count` rumors in flight of an origin, because they were acknowledged or lost. */
+  protected takeInFlight(flight: Flight, count = flight.inFlight.length): Rumor[] {
+    const taken = flight.inFlight.splice(0, count);
+    this.inFlightCount -= taken.length;
+    for (const { bytes } of taken) this.inFlightBytes -= bytes;
+    this.endIfDone(flight);
+    return taken.map(({ rumor }) => rumor);
+  }
+
+  // Timeouts.
+
+  /** Time at which `onTimer` has work to do, or Infinity. */
+  get dueAt(): number {
+    const oldest = this.findOldestSentAt();
+    const expiresAt = Math.min(this.unansweredSince ?? oldest, oldest) + this.parts.settings.ackTimeout;
+    return Math.min(expiresAt, this.recoverAt(oldest));
+  }
+
+  onTimer(now: number): void {
+    this.expire(now);
+    if (this.recoverAt(this.findOldestSentAt()) <= now) this.recover(now);
+  }
+
+  /** Arms the timer for a lower bound of `dueAt`, which avoids a scan of the rumors in flight. */
+  protected schedule(): void {
+    const { now } = this.parts.context;
+    this.host.armBy(Math.max(now, Math.min(now + this.parts.settings.ackTimeout, this.recoverAt(this.inFlightSince))));
+  }
+
+  /** Lower limit of the retransmission timeout, which includes the time for which the peer delays acknowledgments. */
+  protected get minTimeout(): number {
+    return this.parts.settings.minRetransmitTimeout + (this.host.listener.ackDelayOf?.(this.peer) ?? 0);
+  }
+
+  /**
+   * Abandons rumors that have been in flight for `ackTimeout`. If the peer has not responded in that time, marks the
+   * link as silent and abandons all rumors in flight.
+   */
+  private expire(now: number): void {
+    const cutoff = now - this.parts.settings.ackTimeout;
+    const isUnanswered = this.unansweredSince !== undefined && this.unansweredSince <= cutoff;
+    if (isUnanswered) this.onUnanswered();
+    for (const flight of this.flights.values()) {
+      const firstRecent = isUnanswered ? -1 : flight.inFlight.findIndex(({ sentAt }) => sentAt > cutoff);
+      const count = firstRecent < 0 ? flight.inFlight.length : firstRecent;
+      if (count === 0) continue;
+      for (const rumor of this.takeInFlight(flight, count)) this.host.listener.onTimeout?.(rumor, this.peer);
+    }
+  }
+
+  protected onUnanswered(): void {
+    this.isSilent = true;
+    this.unansweredSince = undefined;
+  }
+
+  /** Returns the earliest send time among the first rumors in flight of all origins, or Infinity if there are none. */
+  private findOldestSentAt(): number {
+    let oldest = Number.POSITIVE_INFINITY;
+    for (const { inFlight } of this.flights.values()) oldest = Math.min(oldest, inFlight[0]?.sentAt ?? oldest);
+    return oldest;
+  }
+
+  // State.
+
+  /** Discards all state of an origin. */
+  removeOrigin(origin: Origin): void {
+    const flight = this.flights.get(origin);
+    if (flight !== undefined) this.takeInFlight(flight);
+    this.flights.delete(origin);
+    // Deleting instead of assigning keeps a sparse array small.
+    Reflect.deleteProperty(this.nextIds, origin.slot);
+    Reflect.deleteProperty(this.servedByOthersAt, origin.slot);
+  }
+
+  /** Forgets the origins with nothing outstanding if the arrays have grown beyond `MAX_RETAINED_ORIGINS` slots. */
+  prune(): void {
+    const { nextIds } = this;
+    if (nextIds.length <= MAX_RETAINED_ORIGINS) return;
+    this.nextIds = [];
+    this.servedByOthersAt = [];
+    for (const { slot } of this.flights.keys()) this.nextIds[slot] = nextIds[slot];
+  }
+
+  protected flightOf(origin: Origin): Flight {
+    let flight = this.flights.get(origin);
+    if (flight === undefined) this.flights.set(origin, (flight = new Flight(origin)));
+    return flight;
+  }
+
+  protected endIfDone(flight: Flight): void {
+    if (!flight.isQueued && flight.inFlight.length === 0) this.flights.delete(flight.origin);
+  }
+}
+
+/** Returns the size of a rumor without the headers, which it shares with the other rumors of its bundle. */
+export function rumorSize({ context: { outbox } }: NodeComponents, rumor: Rumor): number {
+  return outbox.sizeOf(rumor) - (outbox.overheadBytes ?? 0);
+}
+
+/**
+ * Fraction of a peer's progress that this node's rumors must account for. Below this fraction, the peer counts as being
+ * served by other nodes.
+ */
+const MIN_OWN_FRACTION = 2 / 3;

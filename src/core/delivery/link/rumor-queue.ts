@@ -1,0 +1,207 @@
+// Decides which origin a `PeersterLink` sends next. The rumors stay in the log, so the queue holds only ranges of IDs.
+//
+// A cursor that may send is in `fresh` or `history`, so finding the next rumor takes constant time. All cursors are
+// scanned only when a slice of the log is exhausted, when further origins may be admitted, or when a report is due.
+//
+// Invariant: `refresh` is called after every change to a cursor.
+
+import { type IdRange } from '../../protocol/packet.js';
+import { type Origin } from '../../rumors/origin.js';
+import { type NodeComponents } from '../components.js';
+import { Cursor, type SendCause } from './cursor.js';
+import { rumorSize } from './link.js';
+import { LogOrder } from './log-order.js';
+
+/** Maximum number of origins that wait for a cursor. Further origins are added after the neighbor's next Status. */
+const MAX_WAITING_ORIGINS = 4_096;
+/** Number of congestion windows that the unsent rumors of the cursors may fill before further origins have to wait. */
+const ADMITTED_WINDOWS = 4;
+const MAX_CURSORS = 1_024;
+/** Number of missing rumors from which an origin's grant is worth requesting even if the window has no room. */
+const MIN_LONG_HISTORY_IDS = 32;
+/** Size that is assumed for a rumor that is not in memory. */
+const ASSUMED_RUMOR_BYTES = 200;
+
+/** The rumors that wait to be sent to one neighbor. */
+export class RumorQueue {
+  readonly cursors = new Map<Origin, Cursor>();
+  /** The cursors that may send new rumors, in the order of their turns. */
+  readonly fresh = new Set<Cursor>();
+  /** The cursors that may send rumors of the current slice of the log. */
+  readonly history = new Set<Cursor>();
+  /** Lower bound of the cursors' `reportDueAt`. */
+  reportDueAt = Number.POSITIVE_INFINITY;
+  /** The ranges that wait for a cursor (see `admitWaiting`), with the log positions at which they start. */
+  private readonly waiting = new Map<Origin, IdRange & { readonly position: number }>();
+  private readonly order: LogOrder;
+  /** Whether the history to send has changed since the last `plan`, and how much of it has been sent since. */
+  private hasChanged = false;
+  private sentBytes = 0;
+  /** Whether a cursor may send rumors that are older than the current slice. */
+  private mustRewind = false;
+
+  constructor(private readonly parts: NodeComponents) {
+    this.order = new LogOrder(parts.rumors);
+  }
+
+  /** Adds the IDs from `from` up to `to` to the rumors that are sent for an origin. */
+  add(origin: Origin, from: number, to: number, cause: SendCause): void {
+    const waiting = this.waiting.get(origin);
+    if (waiting !== undefined && waiting.position >= 0 && cause !== 'repair')
+      this.waiting.set(origin, { ...waiting, to: Math.max(waiting.to, to) });
+    else if (cause !== 'repair' || this.cursors.has(origin)) this.extend(this.open(origin, from), from, to, cause);
+    else if (this.waiting.size < MAX_WAITING_ORIGINS) {
+      this.waiting.set(origin, { from, to, position: this.order.positionOf(origin, from) });
+      this.hasChanged = true;
+    }
+  }
+
+  private extend(cursor: Cursor, from: number, to: number, cause: SendCause): void {
+    const { context, settings } = this.parts;
+    if (cursor.isDone) {
+      // Only a Status can show that the neighbor has fewer rumors than it reported earlier.
+      cursor.next = cursor.peerNextId = cause === 'repair' ? from : Math.max(from, cursor.peerNextId);
+      cursor.progressAt = context.now;
+      cursor.isHistory = cause !== 'push';
+    } else if (cause !== 'repair') cursor.next = Math.max(cursor.next, from);
+    if (cause === 'push' && cursor.pauses === 0 && !cursor.isHistory)
+      cursor.grantedUntil = context.now + settings.ackTimeout;
+    cursor.end = Math.max(cursor.end, to);
+    this.refresh(cursor);
+  }
+
+  /** Returns an origin's cursor. A new cursor takes over the waiting range, or else is empty and starts at `nextId`. */
+  open(origin: Origin, nextId: number): Cursor {
+    let cursor = this.cursors.get(origin);
+    if (cursor !== undefined) return cursor;
+    const { from = nextId, to = nextId } = this.waiting.get(origin) ?? {};
+    this.cursors.set(origin, (cursor = new Cursor(origin, from, to, this.parts.context.now)));
+    cursor.isHistory = this.waiting.delete(origin);
+    this.refresh(cursor);
+    return cursor;
+  }
+
+  /** Returns whether rumors of an origin are waiting to be sent, so that later rumors must follow them. */
+  hasUnsent(origin: Origin): boolean {
+    return this.cursors.get(origin)?.hasUnsent ?? this.waiting.has(origin);
+  }
+
+  /** Returns the ID after the last rumor of an origin that the queue is responsible for, or 0 if there is none. */
+  endOf(origin: Origin): number {
+    const cursor = this.cursors.get(origin);
+    return cursor === undefined ? (this.waiting.get(origin)?.to ?? 0) : cursor.isDone ? 0 : cursor.end;
+  }
+
+  remove(origin: Origin): void {
+    const cursor = this.cursors.get(origin);
+    if (cursor !== undefined) this.suspend(cursor);
+    this.cursors.delete(origin);
+    this.waiting.delete(origin);
+    this.hasChanged = true;
+  }
+
+  /** Updates a cursor's position and its place in the queue. */
+  refresh(cursor: Cursor): void {
+    const { origin, lost, next, isHistory } = cursor;
+    cursor.position = isHistory && cursor.hasUnsent ? this.order.positionOf(origin, lost[0]?.from ?? next) : -1;
+    this.hasChanged ||= isHistory;
+    this.reportDueAt = Math.min(this.reportDueAt, cursor.reportDueAt);
+    if (!this.maySend(cursor)) return this.suspend(cursor);
+    this.mustRewind ||= this.order.hasPassed(cursor.position);
+    (isHistory ? this.fresh : this.history).delete(cursor);
+    (isHistory ? this.history : this.fresh).add(cursor);
+  }
+
+  /** Takes away a cursor's turn. After the next `refresh`, the other cursors go first. */
+  suspend(cursor: Cursor): void {
+    this.fresh.delete(cursor);
+    this.history.delete(cursor);
+  }
+
+  maySend(cursor: Cursor): boolean {
+    return (
+      cursor.sendableId !== undefined &&
+      this.parts.context.now < cursor.grantedUntil &&
+      this.order.isDue(cursor.position)
+    );
+  }
+
+  onHistorySent(cursor: Cursor, bytes: number): void {
+    this.order.onSent(bytes);
+    this.sentBytes += bytes;
+    if (cursor.position >= 0) this.refresh(cursor);
+  }
+
+  /** Returns the cursors that need a report now. */
+  listAsking(): Cursor[] {
+    const { now } = this.parts.context;
+    if (now < this.reportDueAt) return [];
+    const cursors = [...this.cursors.values()];
+    this.reportDueAt = cursors.reduce((time, cursor) => Math.min(time, cursor.reportDueAt), Number.POSITIVE_INFINITY);
+    return cursors.filter((cursor) => cursor.reportDueAt <= now);
+  }
+
+  /** Refills `history` if it has run out, and admits waiting origins early enough for their grants to arrive in time. */
+  plan(window: number): void {
+    const mayAdmit = this.waiting.size > 0 && this.sentBytes >= window / 2;
+    if (!this.hasChanged || !(this.history.size === 0 || this.mustRewind || mayAdmit)) return;
+    this.advanceOrder();
+    this.admitWaiting(window);
+    for (const cursor of this.cursors.values()) if (cursor.isHistory && this.maySend(cursor)) this.history.add(cursor);
+    this.hasChanged = this.mustRewind = false;
+    this.sentBytes = 0;
+  }
+
+  /** Returns whether a cursor only waits for other origins, which is no reason to abandon it. */
+  isAhead(cursor: Cursor): boolean {
+    return cursor.pauses === 0 && !this.order.isDue(cursor.position);
+  }
+
+  /**
+   * Moves the log order to the oldest unsent rumor. A link that is in the middle of
+   * no origin also waits for the origins that another node is supplying, so that it does not get far ahead of that node.
+   */
+  private advanceOrder(): void {
+    const { context, settings } = this.parts;
+    const unsent = [...this.cursors.values()].filter((cursor) => cursor.hasUnsent && cursor.position >= 0);
+    const isActive = ({ pauses, grantedUntil }: Cursor): boolean => pauses === 0 || context.now < grantedUntil;
+    const isBusy = unsent.some((cursor) => cursor.hasSent && isActive(cursor));
+    const positions = unsent
+      .filter((cursor) => isActive(cursor) || (!isBusy && context.now - cursor.progressAt < 2 * settings.ackTimeout))
+      .map((cursor) => (isActive(cursor) ? cursor.position : this.order.leadOver(cursor.position)));
+    if (this.cursors.size < MAX_CURSORS) for (const { position } of this.waiting.values()) positions.push(position);
+    this.order.advance(positions);
+  }
+
+  /**
+   * Opens cursors in log order until they have enough rumors to fill the window. Further cursors would only share the
+   * same bandwidth, and each would have to renew its grant. Long origins that are due need no room, because several
+   * neighbors would each read their whole log if they divided interleaved origins among them.
+   */
+  private admitWaiting(window: number): void {
+    if (this.waiting.size === 0) return;
+    const { cursors, order } = this;
+    let room = ADMITTED_WINDOWS * window;
+    let laterBytes = 0;
+    for (const cursor of cursors.values())
+      if (cursor.isDone) this.remove(cursor.origin);
+      else if (cursor.pauses === 0 && order.isDue(cursor.position)) room -= this.estimateShare(cursor, window);
+      else if (cursor.pauses === 0) laterBytes += this.estimateShare(cursor, window);
+    const next = [...this.waiting].filter(([, { position }]) => order.isDueSoon(position));
+    for (const [origin, { from, to, position }] of next.sort(([, a], [, b]) => a.position - b.position)) {
+      const isDue = order.isDue(position);
+      const hasRoom = room > (isDue ? 0 : laterBytes);
+      if (cursors.size >= MAX_CURSORS || !(hasRoom || (isDue && to - from >= MIN_LONG_HISTORY_IDS))) continue;
+      const cursor = this.open(origin, from);
+      room -= this.estimateShare(cursor, window);
+    }
+  }
+
+  /** Estimates a cursor's unsent bytes, up to one window, so that one long origin does not keep the others waiting. */
+  private estimateShare({ origin, next, end }: Cursor, window: number): number {
+    if (next >= end) return 0;
+    const rumor = origin.get(next, 'cached');
+    const rumorBytes = rumor === undefined ? ASSUMED_RUMOR_BYTES : rumorSize(this.parts, rumor);
+    return Math.min(window, (end - next) * rumorBytes);
+  }
+}
