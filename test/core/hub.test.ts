@@ -19,7 +19,7 @@ function measureCpu(work: () => void): number {
   return user + system;
 }
 
-test('a hub opens and closes each session in constant time', { tags: ['slow'] }, () => {
+test('a hub opens and closes each link in constant time', { tags: ['slow'] }, () => {
   const costPerPeer = (count: number): number => {
     const spokes = peers(count).filter((each) => each !== SELF);
     const hub = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: spokes, settings: { coin: 0 } });

@@ -139,6 +139,23 @@ describe('the sender of a stream', () => {
     expect(idsOf(node.takeSent())).toEqual([11, 12]);
   });
 
+  test('sends a new message before the history of another origin', () => {
+    const { node, number } = offerRumors();
+    node.node.removePeer(a);
+    const sent = report(node, number, entry(1));
+    expect(node.publish('new').takeRumors()).toEqual([]);
+    const first = sent.find(({ packet }) => packet.kind === 'checkpoint')?.packet as Checkpoint;
+    const next = report(node.wait(5).clear(), first.number, entry(7));
+    const origins = next.flatMap(({ packet }) => (packet.kind === 'rumor' ? [packet.origin] : []));
+    expect(origins.slice(0, 2)).toEqual(['Me', 'Ann']);
+  });
+
+  test('sends no checkpoint for a rumor that a Status acknowledges', () => {
+    const node = new NodeHarness({ peers: [b], settings: { extensions: true } }).receive(b, EMPTY_VECTOR).publish('x');
+    node.receive(b, status(node.node.vector(), ALL_ORIGINS, STANDARD_CAPABILITIES));
+    expect(node.wait(10_000).takePackets('checkpoint')).toEqual([]);
+  });
+
   test('stops asking a neighbor that never answers', () => {
     const { node } = offerRumors();
     expect(node.wait(10_000).takePackets('checkpoint').length).toBeLessThan(10);
