@@ -163,8 +163,8 @@ export class PeersterLink extends Link implements Timer {
     const { rumorQueue: queue } = this;
     const mustQueue =
       (wasStreamed && this.isValidated) || (queue && (queue.hasUnsent(origin) || run[0].id < queue.endOf(origin)));
-    if (!mustQueue || end <= nextId) return super.offer(run, origin, isNew, wasStreamed);
-    if (isNew) this.activate().add(origin, nextId, end, wasStreamed ? 'relay' : 'push');
+    if (!mustQueue) return super.offer(run, origin, isNew, wasStreamed);
+    if (isNew && end > nextId) this.activate().add(origin, nextId, end, wasStreamed ? 'relay' : 'push');
     return false;
   }
 
@@ -182,6 +182,7 @@ export class PeersterLink extends Link implements Timer {
   }
 
   sendFrom(origin: Origin, firstId: number): void {
+    this.nextIds[origin.slot] ??= firstId;
     if (!this.isValidated) return void this.fillGap({ origin, from: firstId });
     this.activate();
     (this.requests ??= new Map()).set(origin, { origin, id: firstId, bytes: INITIAL_WINDOW_BYTES });
@@ -194,6 +195,7 @@ export class PeersterLink extends Link implements Timer {
     const gaps = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer));
     for (const gap of isValidated ? gaps : gaps.slice(0, MAX_UNVALIDATED_GAPS)) {
       const { origin, from } = gap;
+      this.nextIds[origin.slot] = from;
       const mustQueue = isLarge || this.rumorQueue?.endOf(origin) || this.isServedByOthers(origin);
       if ((mustQueue || !this.fillGap(gap)) && isValidated) this.activate().add(origin, from, origin.nextId, 'repair');
     }
@@ -220,7 +222,6 @@ export class PeersterLink extends Link implements Timer {
     const lostBefore = context.now - Math.min(settings.ackTimeout, Math.max(this.minTimeout, this.probeTimeout));
     const flight = this.flights.get(origin);
     const { to } = sendableRange(this.parts, origin, from, this.peer);
-    this.nextIds[origin.slot] = from;
     this.greet();
     for (let id = from; id < to; id++) {
       const sentAt = flight?.sentAt(id) ?? Number.NEGATIVE_INFINITY;
@@ -566,8 +567,10 @@ export class PeersterLink extends Link implements Timer {
     if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.peer);
     if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.idleTimeout))
       return this.removeCursor(origin);
-    if (isRefused || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
-    else {
+    // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
+    const neededGrant = cursor.isHistory || cursor.hasSent || !cursor.isDone;
+    if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
+    else if (!isRefused) {
       cursor.grantedUntil = now + settings.ackTimeout;
       cursor.askAt = now + CHECKPOINT_DELAY_MS;
       if (nextId < cursor.next) this.askAboutHole(cursor);

@@ -63,7 +63,7 @@ export class RumorQueue {
       cursor.next = cursor.peerNextId = cause === 'repair' ? from : Math.max(from, cursor.peerNextId);
       cursor.progressAt = context.now;
       cursor.isHistory = cause !== 'push';
-    } else if (cause !== 'repair') cursor.next = Math.max(cursor.next, from);
+    } else if (cause !== 'repair' && !cursor.hasUnsent) cursor.next = Math.max(cursor.next, from);
     if (cause === 'push' && cursor.pauses === 0 && !cursor.isHistory)
       cursor.grantedUntil = context.now + settings.ackTimeout;
     cursor.end = Math.max(cursor.end, to);
