@@ -57,9 +57,16 @@ export class DurabilityGate implements AppendListener {
       this.outbox.send({ ...packet, history: this.limitToSynced(packet.history) }, to);
     else if (this.log.full === undefined && !this.log.isStalled) this.delayed.push({ packet, to });
     else if (isRumor(packet) && packet.id < this.firstUnsyncedId) this.outbox.send(packet, to);
-    else if ((packet.kind === 'checkpoint' || packet.kind === 'checkpointReport') && packet.progress !== undefined) {
-      const origins = packet.progress.origins.map((entry) => this.limitEntry(entry));
-      this.outbox.send({ ...packet, progress: { ...packet.progress, origins } }, to);
+    else if (packet.kind === 'checkpoint' || packet.kind === 'checkpointReport') {
+      // The ranges stay, because the peer only echoes them and the link must learn that those rumors are missing.
+      const entries = packet.entries.map((entry) =>
+        entry.origin === this.origin ? { ...entry, nextId: Math.min(entry.nextId, this.firstUnsyncedId) } : entry,
+      );
+      const progress = packet.progress && {
+        ...packet.progress,
+        origins: packet.progress.origins.map((entry) => this.limitEntry(entry)),
+      };
+      this.outbox.send({ ...packet, entries, ...(progress && { progress }) }, to);
     } else if (isStatusPacket(packet)) {
       const content = withoutIntroduction(packet);
       if (content.kind === 'fingerprints' || content.kind === 'history') return;

@@ -6,8 +6,8 @@
 
 import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
-import type { Progress } from './progress.js';
 import type { RoundTripTime } from './congestion.js';
+import type { Progress } from './progress.js';
 
 /** The yes-or-no properties of a `Neighbor`. They share one number, to save memory in large simulations. */
 export const NeighborFlag = {

@@ -21,6 +21,8 @@ export class Cursor {
   /** Number of times that the rumor `peerNextId` has been lost. */
   losses = 0;
   hasSent = false;
+  /** Number of bytes sent since the cursor last yielded to the others. */
+  runBytes = 0;
   /** Whether the rumors are history, which follows the order of the log and yields to new rumors. */
   isHistory = false;
   /** Log position of the first unsent rumor, or -1 if the rumor need not wait for its turn. */

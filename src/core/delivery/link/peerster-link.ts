@@ -58,7 +58,9 @@ const MAX_FIRST_CHECKPOINT = 2 ** 20;
 const MAX_BLINDLY_RESENT_BYTES = 4_800;
 /** Number of bytes after which a flush yields to the event loop, so that keepalives are never far behind. */
 const MAX_FLUSH_BYTES = 262_144;
-/** Number of bytes after which a cursor yields to the next one. */
+/** Size of one origin's new rumors after which the next origin goes first. Short runs would fragment the neighbor's log. */
+const MAX_RUN_BYTES = 65_536;
+/** Number of bytes after which the priorities are evaluated again. */
 const TURN_BYTES = 16_384;
 /** Number of bytes of new rumors that may overtake each byte of waiting history. */
 const FRESH_WEIGHT = 3;
@@ -342,7 +344,7 @@ export class PeersterLink extends Link implements Timer {
       else if (cursor.lost.length === 0 && Number.isFinite(flight?.sentAt(id))) cursor.advance();
       else this.transmit(cursor, rumor);
     }
-    if (!isLoading) queue.suspend(cursor);
+    if (cursor.isHistory ? !isLoading : cursor.runBytes >= MAX_RUN_BYTES) queue.suspend(cursor);
     queue.refresh(cursor);
     return !isLoading;
   }
@@ -374,6 +376,7 @@ export class PeersterLink extends Link implements Timer {
     if (cursor.lost.length > 0) this.host.retransmissionCount++;
     cursor.advance();
     cursor.hasSent = true;
+    cursor.runBytes += bytes;
     outbox.send(rumor, this.peer);
     if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: this.peer });
     this.congestion.onSent(bytes, now);
