@@ -5,8 +5,13 @@
 // keepalive keeps a link alive. If a confirmation is overdue, the node sends many probes in quick succession, so that
 // packet loss alone is very unlikely to break the link.
 //
+// Keepalives also wait in the receive queues of overloaded nodes, where probes add to the load. There are two signs of
+// that: many probes are answered after all, or the neighbor's gossip arrives while its keepalives do not. The link then
+// counts as congested for a while, which stretches its timeouts.
+//
 // Invariant: there is at most one link per peer and one link per epoch.
 
+import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import { type Keepalive, KeepaliveType, keepalive, SHORT_STAMP_RANGE } from '../protocol/link-packet.js';
 import type { LinkedMember, LinkState, MembershipContext } from './link-state.js';
@@ -28,12 +33,24 @@ export interface MemberLink extends LinkedMember {
   lostTime: number;
   /** Time of the last probe, in milliseconds. */
   probedAt: number;
+  /** Time of the neighbor's last keepalive, even if it confirmed nothing, in milliseconds. */
+  receivedAt: number;
+  /** Number of keepalives other than probes that have confirmed the link in the current round. */
+  replyCount: number;
+  /** Time until which a confirmation gets stretched timeouts, in milliseconds. */
+  congestedUntil: number;
 }
 
 /** Interval at which a keepalive includes the wall clock, in milliseconds. The other keepalives stay small. */
 const CLOCK_INTERVAL_MS = 15_000;
 /** Maximum difference between the clocks of two neighbors that causes no warning, in milliseconds. */
 const MAX_SKEW_MS = 10_000;
+
+/** Number of replies in one round of keepalives that marks a link as congested, and the duration of the mark. */
+const CONGESTED_REPLIES = 10;
+const CONGESTED_MS = 30_000;
+/** Factor by which the timeouts of a congested link are stretched. */
+const CONGESTED_FACTOR = 2;
 
 /** Why a link ended. */
 export type LinkEnd = 'timeout' | 'closed';
@@ -55,6 +72,7 @@ export class MemberLinks {
     private readonly context: MembershipContext,
     private readonly table: LinkState,
     private readonly stamps: Stamps,
+    private readonly peers: Pick<Peers, 'find'>,
     private readonly onEnd: (link: MemberLink, end: LinkEnd) => void,
   ) {
     const { keepaliveInterval, linkTimeout } = context.settings;
@@ -78,8 +96,11 @@ export class MemberLinks {
     return this.byPeer.values();
   }
 
-  isHealthy({ confirmedAt }: MemberLink): boolean {
-    return this.context.now - confirmedAt < this.probeDelay + (this.probeInterval * PROBES_PER_TIMEOUT) / 3;
+  isHealthy(link: MemberLink): boolean {
+    return (
+      (this.context.now - link.confirmedAt) / stretchOf(link) <
+      this.probeDelay + (this.probeInterval * PROBES_PER_TIMEOUT) / 3
+    );
   }
 
   find(peer: Peer): MemberLink | undefined {
@@ -112,14 +133,17 @@ export class MemberLinks {
     }
     if (ticksBetween(link.stamp, stamp) >= SHORT_STAMP_RANGE / 2) return false;
     // An old echo confirms nothing, but its keepalive is still answered. Two nodes that were both paused have no other.
-    const isRecent = age * STAMP_TICK_MS <= settings.linkTimeout + settings.keepaliveInterval;
+    const isRecent = age * STAMP_TICK_MS <= stretchOf(link) * (settings.linkTimeout + settings.keepaliveInterval);
     if (isRecent && stamp !== link.stamp) {
       link.confirmedAt = now;
       link.lostTime = 0;
+      if (type === KeepaliveType.plain && ++link.replyCount >= CONGESTED_REPLIES)
+        link.congestedUntil = now + CONGESTED_MS;
       if (time > 0) this.checkClock(link, time, age * STAMP_TICK_MS);
     }
     link.echoedTick = tick - age;
     link.stamp = stamp;
+    link.receivedAt = now;
     if (type === KeepaliveType.probe) this.send(link, KeepaliveType.plain);
     this.table.onNeighborHash(link.peer, hash);
     return true;
@@ -175,7 +199,9 @@ export class MemberLinks {
     if (isKeepaliveDue) this.keepaliveAt = now + settings.keepaliveInterval;
     let next = this.keepaliveAt;
     for (const link of this.all) {
-      const expiresAt = link.confirmedAt + settings.linkTimeout;
+      if (isKeepaliveDue) link.replyCount = 0;
+      if (this.isHeardUnconfirmed(link)) link.congestedUntil = now + CONGESTED_MS;
+      const expiresAt = link.confirmedAt + stretchOf(link) * settings.linkTimeout;
       if (now >= expiresAt) {
         this.onEnd(link, 'timeout');
         continue;
@@ -189,9 +215,22 @@ export class MemberLinks {
     return next;
   }
 
-  private probeTimeOf({ confirmedAt, probedAt }: MemberLink): number {
-    return Math.max(confirmedAt + this.probeDelay, probedAt + this.probeInterval);
+  /** Returns whether the neighbor's gossip has arrived while a confirmation was long overdue. */
+  private isHeardUnconfirmed(link: MemberLink): boolean {
+    const overdueAt = link.confirmedAt + (stretchOf(link) * (this.probeDelay + this.context.settings.linkTimeout)) / 2;
+    return (
+      this.context.now > overdueAt && (this.peers.find(link.peer)?.heardAt ?? 0) > Math.max(overdueAt, link.receivedAt)
+    );
   }
+
+  private probeTimeOf(link: MemberLink): number {
+    const stretch = stretchOf(link);
+    return Math.max(link.confirmedAt + stretch * this.probeDelay, link.probedAt + stretch * this.probeInterval);
+  }
+}
+
+function stretchOf({ confirmedAt, congestedUntil }: MemberLink): number {
+  return confirmedAt < congestedUntil ? CONGESTED_FACTOR : 1;
 }
 
 /** Returns the number of ticks from one stamp to a later one, modulo `SHORT_STAMP_RANGE`. */

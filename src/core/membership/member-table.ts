@@ -174,7 +174,7 @@ export class MemberTable implements LinkState, Timer {
     const sender = this.senders.get(peer);
     if (sender === undefined) return;
     const { now, settings } = this.context;
-    if (hash === this.hash) sender.differsSince = undefined;
+    if (hash === this.hash || !sender.isIdle) sender.differsSince = undefined;
     else if (sender.differsSince === undefined) sender.differsSince = now;
     // A single difference usually means only that a record is on its way.
     else if (now - sender.differsSince >= settings.keepaliveInterval / 2) {

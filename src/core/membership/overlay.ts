@@ -80,7 +80,7 @@ export class Overlay implements LinkStateListener, Timer {
     private readonly host: OverlayHost,
   ) {
     this.stamps = new Stamps(context, table.connections);
-    this.links = new MemberLinks(context, table, this.stamps, (link, end) => this.onLinkEnded(link, end));
+    this.links = new MemberLinks(context, table, this.stamps, host.peers, (link, end) => this.onLinkEnded(link, end));
     this.dialer = new Dialer(context, this.stamps, this);
     this.probes = new AddressProbes(context, table, this.stamps, this.links, this);
     this.selection = new NeighborSelection(context, table, host.peers, this.links, this.dialer);
@@ -433,6 +433,9 @@ export class Overlay implements LinkStateListener, Timer {
       echoedTick: echo - offset,
       confirmedAt: this.context.now,
       lostTime: 0,
+      receivedAt: 0,
+      replyCount: 0,
+      congestedUntil: 0,
       probedAt: Number.NEGATIVE_INFINITY,
     };
     links.add(link);

@@ -4,6 +4,7 @@
 // an ID and is retransmitted until the neighbor acknowledges it or the link goes down. A lost record could otherwise
 // make a member appear unreachable until the next repair, which takes longer than `failureDelay`.
 
+import { setBounded } from '../collections.js';
 import { SAFE_PACKET_BYTES } from '../protocol/limits.js';
 import { type MemberRecord, type MemberUpdate, memberUpdate } from '../protocol/member.js';
 import type { LinkedMember, MembershipContext } from './link-state.js';
@@ -14,8 +15,8 @@ import { infoOf } from './records.js';
 const WINDOW_PACKETS = 8;
 /** Space for records in one packet, in bytes. The rest is for the packet's framing and ID. */
 const MAX_RECORDS_BYTES = SAFE_PACKET_BYTES - 16;
-/** Number of transmissions after which the timeout starts to double. Random loss rarely takes more. */
-const FAST_ATTEMPTS = 6;
+/** Number of unanswered retransmissions on a link after which the timeout starts to double. Random loss rarely takes more. */
+const FAST_RETRIES = 5;
 
 interface UnacknowledgedPacket {
   readonly packet: MemberUpdate;
@@ -39,6 +40,10 @@ export class RecordSender {
   private readonly inFlight = new Map<number, UnacknowledgedPacket>();
   /** Estimated round-trip time in milliseconds, or undefined before the first acknowledgment. */
   private roundTrip: number | undefined = undefined;
+  /** The last retransmitted packets by ID, with the time from their first transmission to their first acknowledgment. */
+  private samples: Map<number, number> | undefined = undefined;
+  /** Number of retransmissions since the last acknowledgment. */
+  private retries = 0;
   /** Whether the last batch stopped because the window was full. */
   private isBlocked = false;
 
@@ -68,12 +73,19 @@ export class RecordSender {
 
   onAcknowledged(id: number): void {
     const sent = this.inFlight.get(id);
-    if (sent === undefined) return;
+    if (sent === undefined) return this.onAcknowledgedAgain(id);
     this.inFlight.delete(id);
+    this.retries = 0;
     // The sample is too high if an earlier transmission was lost, so the estimate rises only slowly.
     const sample = this.context.now - sent.firstSentAt;
     this.roundTrip = Math.min(sample, (this.roundTrip ?? sample) * 1.125 + 1);
+    if (sent.attempts > 2) setBounded((this.samples ??= new Map<number, number>()), id, sample, WINDOW_PACKETS);
     if (this.isBlocked) this.sendQueued();
+  }
+
+  /** A second acknowledgment shows that the neighbor is slow, and that retransmissions only add to its load (RFC 3708). */
+  private onAcknowledgedAgain(id: number): void {
+    this.roundTrip = this.samples?.get(id) ?? this.roundTrip;
   }
 
   /** Retransmits the overdue packets. */
@@ -114,7 +126,8 @@ export class RecordSender {
       this.roundTrip === undefined
         ? settings.initialRetransmitTimeout
         : 2 * this.roundTrip + settings.minRetransmitTimeout;
-    const backoff = 2 ** Math.max(0, ++sent.attempts - FAST_ATTEMPTS);
+    if (sent.attempts++ > 0) this.retries++;
+    const backoff = 2 ** Math.max(0, this.retries - FAST_RETRIES);
     sent.retryAt = now + Math.min(timeout * backoff, settings.keepaliveInterval);
     outbox.send(sent.packet, this.neighbor.peer);
   }

@@ -334,7 +334,7 @@ export class History implements Timer {
     const isTrusted = this.isTrusted(from);
     const isUnknown = rumors.find(origin) === undefined;
     if (firstId > 1 && isUnknown && rumors.declines(origin, nextId)) return this.refuse(origin, from);
-    if (firstId <= this.nextIdOf(origin)) return false;
+    if (firstId <= this.nextIdOf(origin) || this.node.delivery.isSupplied(origin)) return false;
     if (!isTrusted) {
       context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
       return false;

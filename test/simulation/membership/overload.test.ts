@@ -1,4 +1,4 @@
-// Simulates joiners in clusters whose members are slow or cannot read their disks.
+// Simulates clusters whose members are slow or cannot read their disks.
 
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
@@ -61,4 +61,29 @@ test('a joiner catches up quickly after retention has overtaken its supplier', {
   faults.remove(slowdown);
   cluster.run(6_000);
   expect(network.vector(2)).toEqual(network.vector(0));
+});
+
+test('members keep their links while the round-trip time grows beyond the link timeout', () => {
+  const cluster = new EmulatedCluster({ seed: 1, nodes: 3 });
+  for (let step = 0; step < 2; step++) {
+    cluster.run(5_000);
+    cluster.faults.add({
+      on: { links: 'all' },
+      fault: { kind: 'delay', distribution: 'uniform', min: 1_200, max: 1_200 },
+    });
+  }
+  cluster.run(20_000);
+  expect(cluster.failureReportsSince(0)).toEqual([]);
+});
+
+test('a member keeps its link while keepalives wait behind a burst of messages', () => {
+  const cluster = new EmulatedCluster({ seed: 1, nodes: 2 });
+  cluster.run(5_000);
+  cluster.faults.add({
+    on: { links: 'all' },
+    fault: { kind: 'slow', delay: 0, packetsPerSecond: 30, queuePackets: 1_000 },
+  });
+  for (let count = 0; count < 100; count++) cluster.network.act(0, (node) => node.publish('message'));
+  cluster.run(20_000);
+  expect(cluster.failureReportsSince(0)).toEqual([]);
 });
