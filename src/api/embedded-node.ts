@@ -259,7 +259,7 @@ export class EmbeddedNode implements AsyncDisposable {
             destination === undefined ? node.publish(content) : node.services.sendPrivate(text, destination);
           return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
         });
-      const entry = await withBackpressure(this.udp, publish, {}, destination !== undefined);
+      const entry = await withBackpressure(this.udp, publish, {}, destination);
       await this.udp.storage?.saved();
       return this.toMessage(entry);
     });

@@ -11,6 +11,7 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 
+import { acceptNumbered } from './delivery/link/packet-sequence.js';
 import type { ProgressTracker } from './delivery/progress-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
@@ -37,11 +38,13 @@ import type { DropReason } from './protocol/events.js';
 import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
 import {
   Capability,
+  isBulkPacket,
   isHistorySearch,
   isRumor,
   isStatusPacket,
   type Packet,
   type RouteControlPacket,
+  RouteOutcome,
   type Rumor,
   type Want,
 } from './protocol/packet.js';
@@ -91,6 +94,7 @@ export class Node {
     this.parts = parts;
     this.broadcast = broadcast;
     this.fileHost = options.fileHost;
+    parts.queues = broadcast;
     parts.open(mode, strategy, options, this);
     mode.start(storage?.restored, !simple);
     this.simpleMode = simple ? new SimpleMode(parts, parts.peers, this.log, options.address) : undefined;
@@ -159,8 +163,10 @@ export class Node {
     parts.peers.onPacket(from, packet, bytes);
     broadcast.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return 'wrong-mode';
+    if (isBulkPacket(packet) && !acceptNumbered(parts, packet, from)) return 'duplicate';
     if (!broadcast.hasRoomFor(isRumor(packet) ? packet.origin : undefined, from) && this.wouldAppend(packet)) {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
+      if (packet.kind === 'private') this.services.router.acknowledge(packet, from, RouteOutcome.busy);
       return 'busy';
     }
     if (this.drainReport !== undefined && this.wouldAppend(packet)) return 'busy';
@@ -536,6 +542,11 @@ export class Node {
   /** Whether publishers must wait until a neighbor has received more of the backlog. */
   get hasFullBacklog(): boolean {
     return this.broadcast.hasFullBacklog;
+  }
+
+  /** Whether private messages of any origin are waiting for the window of a link. */
+  get hasQueuedPrivateMessages(): boolean {
+    return this.broadcast.dissemination?.delivery.links.hasUnsentMessages === true;
   }
 
   /** Whether all new messages, even private ones, must wait for the disk. A full disk makes them fail instead. */

@@ -23,6 +23,7 @@ export const GOSSIP_SCHEMA = {
     26: ['members', 'MemberUpdate'],
     27: ['checkpoint', 'Checkpoint'],
     28: ['checkpoint_report', 'Checkpoint'],
+    29: ['sequence', 'uint32'],
     30: ['fragment', 'Fragment'],
     31: ['path_probe', 'PathProbe'],
   },
@@ -242,6 +243,7 @@ export const GOSSIP_SCHEMA = {
   Checkpoint: {
     1: ['number', 'uint53'],
     2: ['entries', 'CheckpointEntry'],
+    3: ['packets', 'IdRange'],
     8: ['progress', 'ProgressMessage'],
   },
   ProgressMessage: {

@@ -26,6 +26,7 @@ import { LIMITS } from '../core/protocol/limits.js';
 import {
   type ClusterFields,
   type Dialect,
+  isBulkPacket,
   isRumor,
   isStatusPacket,
   type MessageRumor,
@@ -35,10 +36,12 @@ import {
   routeRumor,
   rumor,
   type StatusPacket,
+  sequenceOf,
   strategyMessage,
   type TreeEntry,
   type TreeStatus,
   treeStatus,
+  withSequence,
 } from '../core/protocol/packet.js';
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
 import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
@@ -123,6 +126,8 @@ export const PACKET_FIELD_NUMBERS = {
 
 /** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
 const GREETED_TAG = 0xaa;
+/** Tag of field 29, the packet's number in the sequence of its link. */
+const SEQUENCE_TAG = 0xe8;
 
 /** Bit mask of the known GossipPacket fields. Bit n is set if field n exists. */
 const FIELDS = Object.values(PACKET_FIELD_NUMBERS).reduce(
@@ -159,9 +164,11 @@ export function decode(bytes: Uint8Array, dialect: Dialect, isShared = false): W
   let offset = 0;
   let end = 0;
   let greeted: Uint8Array | undefined;
+  let sequence = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === GREETED_TAG) greeted = reader.view();
+    else if (tag === SEQUENCE_TAG) sequence = reader.uint32();
     else if ((tag & 7) === WireType.bytes && isMessageField(tag >>> 3)) {
       const outer = reader.enter();
       offset = reader.offset;
@@ -176,8 +183,10 @@ export function decode(bytes: Uint8Array, dialect: Dialect, isShared = false): W
     return messages === 0 && bytes.length > packetOffset(bytes) ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, offset, end);
   const packet = readMessage(field, dialect, isShared);
-  if (reader.malformed || greeted === undefined || typeof packet === 'string' || !isStatusPacket(packet))
-    return reader.malformed ? 'malformed' : packet;
+  if (reader.malformed) return 'malformed';
+  if (typeof packet === 'string') return packet;
+  if (sequence !== 0 && isBulkPacket(packet)) return withSequence(packet, sequence);
+  if (greeted === undefined || !isStatusPacket(packet)) return packet;
   reader.open(greeted, 0, greeted.length);
   const { strategy, content } = STRATEGY_MESSAGE_FORMAT.read(reader);
   return reader.malformed ? 'malformed' : strategyMessage(strategy, content, packet);
@@ -268,7 +277,9 @@ function writePacket(packet: WirePacket, dialect: Dialect, offset: number): numb
     start,
     greeting === undefined ? (PACKET_FIELD_NUMBERS[messageKindOf(packet)] << 3) | WireType.bytes : GREETED_TAG,
   );
-  return endLengthDelimitedField(scratch, body, writeBody(packet, dialect, scratch, body));
+  const end = endLengthDelimitedField(scratch, body, writeBody(packet, dialect, scratch, body));
+  const sequence = sequenceOf(packet);
+  return sequence === 0 ? end : writeUintField(scratch, end, SEQUENCE_TAG, sequence);
 }
 
 function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, offset: number): number {

@@ -197,8 +197,8 @@ const repeated = <T>(field: Field<T>): Field<readonly T[]> => ({
 });
 
 /** Appends a value to a list. An empty list is replaced instead of modified, because it is a shared default value. */
-function append<T>(list: readonly T[], value: T): readonly T[] {
-  if (list.length === 0) return [value];
+function append<T>(list: readonly T[] | undefined, value: T): readonly T[] {
+  if (list === undefined || list.length === 0) return [value];
   (list as T[]).push(value);
   return list;
 }
@@ -263,7 +263,12 @@ const PROGRESS = new MessageFormat<ProgressMessage>(
 const checkpointFormat = (kind: Checkpoint['kind']): MessageFormat<Checkpoint> =>
   new MessageFormat<Checkpoint>(
     { kind, number: 0, entries: [] },
-    { number: uint53(1), entries: repeated(message(2, CHECKPOINT_ENTRY)), progress: optional(message(8, PROGRESS)) },
+    {
+      number: uint53(1),
+      entries: repeated(message(2, CHECKPOINT_ENTRY)),
+      packets: optional(repeated(message(3, ID_RANGE))),
+      progress: optional(message(8, PROGRESS)),
+    },
   );
 
 export const CHECKPOINT_FORMAT = checkpointFormat('checkpoint');

@@ -230,7 +230,6 @@ describe('DurabilityGate', () => {
   /** Packets that reveal, or may reveal, an ID or a message of the node "Me". */
   const OWN: readonly Packet[] = [
     rumor('Me', 1, 'x'),
-    privateMessage('Me', 0, 'x', 'Ann', 10),
     simple('Me', '10.0.0.1:5000', 'x'),
     vector('Ann', 2, 'Me', 2),
     fingerprintPacket({ salt: 1, ranges: [] }, 0),

@@ -147,7 +147,8 @@ describe('route repair', () => {
     isLossy = true;
     send(network, 0, 2, 'second');
     network.run(30_000);
-    expect(network.counters.byKind.private.packetsOut).toBe(2 + 3 * 2);
+    // One of the three attempts sends nothing, because the first link still has the message.
+    expect(network.counters.byKind.private.packetsOut).toBe(2 + 2 * 2);
     expect(countReceived(network, 2, 'second')).toBe(1);
   });
 

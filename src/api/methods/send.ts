@@ -225,7 +225,7 @@ export class MessageSender {
       this.onPublish(submission);
       return { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
     };
-    const response = await withBackpressure(control, publishAll, wait, destination !== '');
+    const response = await withBackpressure(control, publishAll, wait, destination || undefined);
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return respondOnceSaved().catch((error: unknown) => {

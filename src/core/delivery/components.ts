@@ -1,6 +1,6 @@
 import type { Mode } from '../mode.js';
 import type { Peers } from '../peers/peers.js';
-import type { Connections, Context, Peer } from '../protocol/context.js';
+import type { Connections, Context, PacketQueues, Peer } from '../protocol/context.js';
 import type { Packet } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
@@ -17,6 +17,7 @@ export interface NodeComponents {
   /** The value of `wallTime` when the node started. */
   readonly wallStartTime: number;
   readonly peers: Peers;
+  readonly queues: PacketQueues;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
   /** Undefined if the host does not report stalled replication. */

@@ -60,7 +60,11 @@ export class StreamReceiver {
    * Reports which of the listed rumors are missing, or returns the reason for dropping the checkpoint. `isReady` returns
    * whether the node accepts an origin's rumors.
    */
-  onCheckpoint({ number, entries }: Checkpoint, from: Peer, isReady: (origin: string) => boolean): DropReason | void {
+  onCheckpoint(
+    { number, entries, packets }: Checkpoint,
+    from: Peer,
+    isReady: (origin: string) => boolean,
+  ): DropReason | void {
     if (!this.allowsLookups(entries, from)) return 'busy';
     const { context, rumors } = this.parts;
     let room = MAX_CHECKPOINT_RANGES;
@@ -74,7 +78,11 @@ export class StreamReceiver {
       const isRefused = !(isWanted && isReady(origin) && this.grant(origin, end, from));
       return { origin, nextId: rumors.nextIdOf(origin), ranges: missing, isRefused };
     });
-    context.outbox.send({ kind: 'checkpointReport', number, entries: answers }, from);
+    const received = packets?.[0] && this.parts.peers.find(from)?.received?.list(packets[0]);
+    context.outbox.send(
+      { kind: 'checkpointReport', number, entries: answers, ...(received?.[0] && { packets: received }) },
+      from,
+    );
   }
 
   /**

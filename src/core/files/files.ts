@@ -269,9 +269,8 @@ class DataRequestHandler {
 
   private reply(origin: string, [first, ...more]: readonly DataBlock[]): DropReason | undefined {
     if (first === undefined) return undefined;
-    const hopOrReason = this.router.send(
+    return this.router.send(
       dataReply(this.context.name, origin, this.settings.hopLimit, first.hashValue, first.data, more),
     );
-    return typeof hopOrReason === 'string' ? hopOrReason : undefined;
   }
 }

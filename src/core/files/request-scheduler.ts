@@ -206,10 +206,10 @@ export class RequestScheduler {
   private sendRequest(requests: readonly BlockRequest[], source: Source): boolean {
     const { context, settings, router } = this.shared;
     const [first, ...more] = requests.map(({ hash }) => hash);
-    const hopOrReason = router.send(
+    const dropReason = router.send(
       dataRequest(context.name, source.name, settings.hopLimit, first as Uint8Array, more, source.blocksPerReply),
     );
-    if (typeof hopOrReason === 'string') {
+    if (dropReason !== undefined) {
       source.onNoRoute(context.now + ROUTE_RETRY_MS);
       this.shared.finder.searchByMetahash(this.spec.metahash);
       this.queue.unshift(...requests);

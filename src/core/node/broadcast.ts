@@ -18,9 +18,11 @@ import type { Membership } from '../membership/membership.js';
 import type { PublishedRequest } from '../mode.js';
 import type { Neighbor } from '../peers/neighbor.js';
 import type { Content } from '../protocol/content.js';
+import type { QueuedPacket } from '../protocol/context.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
+  type BulkPacket,
   Capability,
   type Checkpoint,
   type StatusContent,
@@ -112,6 +114,11 @@ export class Broadcast {
   /** Publishes the first route rumor if route rumors are enabled. */
   onSettled(): void {
     if (this.routeRumors !== undefined) this.issueRoute();
+  }
+
+  /** See `PacketQueues.enqueue`. */
+  enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined {
+    return this.delivery.links.enqueue(packet, to);
   }
 
   // Receiving.

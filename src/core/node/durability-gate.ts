@@ -121,8 +121,6 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     case 'rumor':
     case 'routeRumor':
       return packet.origin === own;
-    case 'private':
-      return packet.origin === nodeNameOf(own);
     case 'simple':
       return packet.originalName === nodeNameOf(own);
     case 'tree':
@@ -132,6 +130,7 @@ function revealsOwnData(packet: Packet, own: string): boolean {
       return (packet.progress?.origins ?? packet.entries).some(({ origin }) => origin === own);
     case 'strategyMessage':
       return true; // A strategy message is opaque, so assume that it may refer to any ID.
+    case 'private': // `RouteRepair` holds this node's private messages until they are durable.
     case 'members':
     case 'dataRequest':
     case 'dataReply':

@@ -17,6 +17,7 @@ import type {
   ExpiredAddress,
   GuardedOutbox,
   Outbox,
+  PacketQueues,
   Peer,
   PeerList,
 } from '../protocol/context.js';
@@ -93,6 +94,8 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   peers!: Peers;
   rumors!: RumorStore;
   vector!: LocalVersionVector;
+  /** `Node` sets this field, because the links depend on the runtime. */
+  queues!: PacketQueues;
   readonly stalls: StallDetector | undefined;
   readonly capabilitiesOf: NodeComponents['capabilitiesOf'];
   readonly connections: Connections | undefined;

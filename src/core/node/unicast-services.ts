@@ -39,7 +39,7 @@ export class UnicastServices {
   ) {
     const { context, settings, peers, rumors } = parts;
     const flood = new SearchFlooder(context, peers);
-    this.router = new RouteRepair(parts, routes, discovery);
+    this.router = new RouteRepair(parts, routes, discovery, parts.queues);
     this.privateMessages = new PrivateMessenger(context, settings, this.router, rumors.log);
     this.ownSearches = new SearchManager(context, settings, flood, this.matchIndex);
     this.searchRequestHandler = new SearchRequestHandler(context, settings, this.router, flood, this, peers);
@@ -56,11 +56,18 @@ export class UnicastServices {
     return !this.router.hasRoute(resolved) && this.router.findRoute(resolved, onEnd);
   }
 
+  /** Returns whether a private message to a name that a user typed can be sent without waiting. */
+  hasRoomFor(destination: string): boolean {
+    const [resolved = destination] = this.routes.resolveDestinations([destination]);
+    return this.router.hasRoomFor(resolved);
+  }
+
   /**
    * Sends a private message to one node. Call `findRoute` first if the node may have no route to the destination.
    *
    * @returns The position of the message in the log.
-   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG, NO_ROUTE or CLOSED, or DISK_FAILED if the disk is full.
+   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG, NO_ROUTE or CLOSED, DISK_FAILED if the disk is full,
+   *   or BACKLOG_FULL unless `hasRoomFor` the destination.
    */
   sendPrivate(text: string, destination: string): number {
     this.checkAccepting();

@@ -8,6 +8,7 @@ import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { RoundTripTime } from './congestion.js';
 import type { Progress } from './progress.js';
+import type { ReceivedPackets } from './received-packets.js';
 
 /** The yes-or-no properties of a `Neighbor`. They share one number, to save memory in large simulations. */
 export const NeighborFlag = {
@@ -46,6 +47,8 @@ export class Neighbor {
   tree: TreeLink | undefined;
   /** Exists once this node tracks the peer's progress. The field is only declared, so that it takes no space. */
   declare progress?: Progress | undefined;
+  /** Exists once the peer has sent a numbered packet. The field is only declared, so that it takes no space. */
+  declare received?: ReceivedPackets;
   private flags = 0;
 
   constructor(readonly peer: Peer) {}

@@ -3,7 +3,7 @@
 
 import type { DropReason, EventKind, NodeEvent } from './events.js';
 import type { LimitName } from './limits.js';
-import type { Packet, UnicastPacket } from './packet.js';
+import type { BulkPacket, Packet, UnicastPacket } from './packet.js';
 import type { Peer } from './peer.js';
 import type { Random, SecureRandom } from './random.js';
 import type { Timers } from './timers.js';
@@ -52,12 +52,31 @@ export interface GuardedOutbox extends Outbox {
   send(packet: Packet, to: Peer): boolean;
 }
 
-/**
- * Routes packets toward their destination. `send` returns the next hop, a placeholder if the packet is held until a
- * route is found, or the reason why the packet was dropped.
- */
+/** A packet that has been passed to the link to a neighbor. */
+export interface QueuedPacket {
+  /** Whether the link is still responsible for the packet, which is either waiting or in flight. */
+  readonly isPending: boolean;
+  /** Monotonic time of the neighbor's last report while the packet was pending, in milliseconds, or -Infinity. */
+  readonly activeAt: number;
+}
+
+/** The links' bounded queues for packets that are not rumors. */
+export interface PacketQueues {
+  /** Passes a packet to a neighbor's link. Returns undefined if the queue or the amplification limit has no room. */
+  enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined;
+}
+
+const UNQUEUED: QueuedPacket = { isPending: false, activeAt: Number.NEGATIVE_INFINITY };
+
+/** Sends a packet once and outside the window. The result is as for `PacketQueues.enqueue`. */
+export function sendUnqueued({ outbox }: Context, packet: BulkPacket, to: Peer): QueuedPacket | undefined {
+  return outbox.send(packet, to) ? UNQUEUED : undefined;
+}
+
+/** Routes packets toward their destination. */
 export interface PacketRouter {
-  send(packet: UnicastPacket): Peer | DropReason;
+  /** Returns the reason if the packet was dropped. */
+  send(packet: UnicastPacket): DropReason | undefined;
 }
 
 /** The environment that all components of a node share: the node's name, clock, randomness, timers and outbox. */

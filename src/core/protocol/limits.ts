@@ -155,11 +155,19 @@ export const LIMITS = {
   returnRoutes: 4_096,
   /**
    * Maximum number of unicast packets that a node holds for route repair. Half are reserved for the node's own private
-   * messages. Further packets are sent once, without an acknowledgment.
+   * messages, whose sender waits once a quarter is taken by one destination. Other packets beyond the limit are
+   * forwarded without an end-to-end acknowledgment.
    */
   heldPackets: 1_024,
   /** Maximum total size of the unicast packets that a node holds for route repair, in bytes. */
   heldPacketBytes: 2_097_152,
+  /**
+   * Maximum size of the packets of one kind, such as private messages, that are queued or in flight to one neighbor, in
+   * bytes. Each packet counts as at least 1 KiB. A relay refuses further packets.
+   */
+  linkQueueBytes: 2_097_152,
+  /** Maximum size of the queues of all links together, in bytes. An empty queue still accepts one packet. */
+  totalLinkQueueBytes: 16_777_216,
   /** Maximum number of concurrent route discoveries. Half are reserved for packets that the node itself creates. */
   routeDiscoveries: 256,
   /**

@@ -272,6 +272,8 @@ export interface IdRange {
 export interface Checkpoint {
   readonly kind: 'checkpoint' | 'checkpointReport';
   readonly number: number;
+  /** In a checkpoint, one range that covers the link's numbered packets in flight. In a report, the received ones. */
+  readonly packets?: readonly IdRange[] | undefined;
   readonly entries: readonly CheckpointEntry[];
   /** Set only if `entries` is empty, because the report may wait for the disk and must not hold up the window. */
   readonly progress?: ProgressMessage | undefined;
@@ -285,6 +287,24 @@ export interface CheckpointEntry {
   readonly ranges: readonly IdRange[];
   /** Whether the receiver of the checkpoint does not want the origin's rumors from its sender for now. */
   readonly isRefused: boolean;
+}
+
+/** A packet that a link can number, send within its window and retransmit. */
+export type BulkPacket = UnicastPacket;
+
+export function isBulkPacket(packet: { readonly kind: string }): packet is BulkPacket {
+  const { kind } = packet;
+  return kind === 'private' || kind === 'dataRequest' || kind === 'dataReply' || kind === 'searchReply';
+}
+
+/** Returns a copy of a packet with its number in the sequence of one link. */
+export function withSequence(packet: BulkPacket, sequence: number): BulkPacket & { readonly sequence: number } {
+  return { ...packet, sequence };
+}
+
+/** Returns a packet's number in the sequence of its link, or 0 if it has none. */
+export function sequenceOf(packet: { readonly kind: string; readonly sequence?: number }): number {
+  return packet.sequence ?? 0;
 }
 
 /** Limits on one checkpoint, which bound the size of its report and the work that it causes. */
@@ -402,8 +422,11 @@ export interface RouteReply {
   readonly id: number;
 }
 
-/** The values of `RouteAck.outcome`. */
-export const RouteOutcome = { delivered: 0, noRoute: 1, loop: 2, hopLimit: 3 } as const;
+/**
+ * The values of `RouteAck.outcome`. `busy` means that a node had no room for the packet. `queued` is provisional: the
+ * packet is waiting at a relay, and the final outcome follows.
+ */
+export const RouteOutcome = { delivered: 0, noRoute: 1, loop: 2, hopLimit: 3, busy: 4, queued: 5 } as const;
 
 /** The outcome of a unicast packet with a nonzero `RouteHeader.ackId`. The acknowledgment retraces the packet. */
 export interface RouteAck {

@@ -170,7 +170,7 @@ function isValidProgress({ origins, holder }: ProgressMessage, isAnswer: boolean
   );
 }
 
-function isValidCheckpoint({ kind, entries, progress }: Checkpoint): boolean {
+function isValidCheckpoint({ kind, entries, packets = [], progress }: Checkpoint): boolean {
   if (progress !== undefined) return entries.length === 0 && isValidProgress(progress, kind === 'checkpointReport');
   const ranges = entries.flatMap((entry) => entry.ranges);
   const ids = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
@@ -181,6 +181,7 @@ function isValidCheckpoint({ kind, entries, progress }: Checkpoint): boolean {
       : ranges.length <= MAX_CHECKPOINT_RANGES + MAX_CHECKPOINT_ENTRIES;
   return (
     isSmall &&
+    packets.length <= (kind === 'checkpoint' ? 1 : MAX_CHECKPOINT_RANGES) &&
     entries.length <= MAX_CHECKPOINT_ENTRIES &&
     entries.every(({ origin, nextId }) => isValidName(origin) && nextId >= 1) &&
     ranges.every(({ from, to }) => from >= 1 && from < to)

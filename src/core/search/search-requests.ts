@@ -65,8 +65,8 @@ export class SearchRequestHandler {
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
       count += results.length + trees.length;
       if (count > LIMITS.searchMatches) return this.refuse('searchMatches');
-      const hopOrReason = this.router.send(searchReply(this.context.name, origin, hopLimit, results, trees));
-      if (typeof hopOrReason === 'string') return hopOrReason;
+      const dropReason = this.router.send(searchReply(this.context.name, origin, hopLimit, results, trees));
+      if (dropReason !== undefined) return dropReason;
     }
     return undefined;
   }

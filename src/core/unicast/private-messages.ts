@@ -3,7 +3,7 @@
 
 import { fingerprint } from '../hashing/fingerprint.js';
 import { createContent } from '../protocol/content.js';
-import type { Context, PacketRouter, Peer } from '../protocol/context.js';
+import type { Context, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -11,9 +11,13 @@ import type { MemberState } from '../protocol/member.js';
 import { type PrivateMessage, privateMessage } from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
-import type { MessageLog } from '../rumors/log.js';
+import type { DurableLog, MessageLog } from '../rumors/log.js';
 
-interface MessageRouter extends PacketRouter {
+interface MessageRouter {
+  /** Returns whether another message to `destination` can be held until it is acknowledged. */
+  hasRoomFor(destination: string): boolean;
+  /** Sends a message of this node as soon as `log` has persisted it. */
+  sendMessage(message: PrivateMessage, log: DurableLog | undefined): void;
   /** Returns whether a route to `destination` is known. */
   hasRoute(destination: string): boolean;
   /** Returns the state of a member, or undefined if `destination` is not a member. */
@@ -34,7 +38,8 @@ export class PrivateMessenger {
 
   /**
    * Sends a private message and returns its log position. Throws NO_ROUTE if no route to the destination is known, or
-   * if the destination is a member that has failed or left.
+   * if the destination is a member that has failed or left. Throws BACKLOG_FULL if too many earlier messages are
+   * unacknowledged.
    */
   send(text: string, destination: string): number {
     const { outbox, name } = this.context;
@@ -44,9 +49,9 @@ export class PrivateMessenger {
     const state = this.router.memberStateOf(destination);
     if (state === 'failed' || state === 'left' || !this.router.hasRoute(destination))
       throw noRoute(destination, name, state);
-    // Append to the log first, so that the packet is held back until the entry has been persisted.
+    if (!this.router.hasRoomFor(destination)) throw privateBacklogError(destination);
     const position = this.record(name, text, destination, undefined);
-    this.router.send(privateMessage(name, id, text, destination, this.settings.hopLimit));
+    this.router.sendMessage(privateMessage(name, id, text, destination, this.settings.hopLimit), this.log.durable);
     return position;
   }
 
@@ -77,6 +82,15 @@ const MEMBER_REASONS: Readonly<Record<MemberState, string>> = {
   failed: 'the member has failed; retry when it is alive again',
   left: 'the member has left the cluster; retry after it has rejoined',
 };
+
+/** Returns the error for a private message that the node has no room to hold. */
+export function privateBacklogError(destination: string): PeersterError {
+  return new PeersterError(
+    'BACKLOG_FULL',
+    `nothing was sent to "${destination}" because too many earlier private messages are still on their way; retry later, or send more slowly`,
+    { destination, retryAfterSeconds: '1' },
+  );
+}
 
 function noRoute(destination: string, ownName: string, state: MemberState | undefined): PeersterError {
   if (state !== undefined && destination !== ownName)

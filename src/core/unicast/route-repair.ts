@@ -13,32 +13,61 @@
 // The holder repairs the route, rather than the relay that found the fault, because the detour may have used up the hop
 // limit that a working path needs.
 //
+// Each link repairs its own losses, and may queue a packet for a long time. The holder's timeout therefore measures
+// silence. It restarts when the first link makes progress, when an earlier packet to the destination is acknowledged,
+// and when a relay reports a queued packet. A node without room answers `busy`, and the holder tries later.
+//
 // Downloads retransmit their own requests, so only one data packet per destination and `ackTimeout` is acknowledged.
 //
 // Invariants:
-// 1. A held packet is either in flight, with a deadline, or waiting for the discovery of its destination.
-// 2. A packet is sent at most `MAX_ATTEMPTS` times. Retransmitted private messages keep their ID, so that they are
-//    delivered once.
+// 1. A held packet has a deadline, or is waiting for the disk or for the discovery of its destination.
+// 2. A packet is sent at most `MAX_ATTEMPTS` times, apart from refused attempts. Retransmitted private messages keep
+//    their ID, so that they are delivered once, and no link has two copies of one message.
 // 3. Packets from and to unvalidated peers are not held, except for this node's own private messages. A spoofed packet
 //    therefore causes no retransmission.
 
 import { setBounded } from '../collections.js';
-import type { PacketRouter, Peer } from '../protocol/context.js';
+import {
+  type PacketQueues,
+  type PacketRouter,
+  type Peer,
+  type QueuedPacket,
+  sendUnqueued,
+} from '../protocol/context.js';
 import type { DropReason, RouteRepairStep } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MemberState } from '../protocol/member.js';
-import { Capability, type RouteAck, RouteOutcome, routeAck, type UnicastPacket } from '../protocol/packet.js';
-import { NO_PEER } from '../protocol/peer.js';
+import {
+  Capability,
+  type PrivateMessage,
+  type RouteAck,
+  RouteOutcome,
+  routeAck,
+  type UnicastPacket,
+} from '../protocol/packet.js';
 import type { SecureRandom } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
 import { isValidName } from '../protocol/validation.js';
+import type { DurableLog } from '../rumors/log.js';
 import { DuplicateFilter } from './private-messages.js';
 import type { RouteDiscovery, RoutingComponents } from './route-discovery.js';
-import { Router } from './router.js';
+import { Router, type SendResult } from './router.js';
 import type { RoutingTable } from './routing-table.js';
 
 /** Maximum number of times that a holder sends a packet. */
 const MAX_ATTEMPTS = 3;
+
+/** Number of `busy` outcomes after which a holder gives up. The nth pause lasts n timeouts, or 8 minutes in total. */
+const MAX_REFUSALS = 30;
+
+/** Number of times per `ackTimeout` that a relay reports queued packets, so that a few reports may be lost. */
+const QUEUE_REPORTS_PER_TIMEOUT = 4;
+
+/** Fraction of the held packets that may have one destination, so that a slow destination does not block the others. */
+const DESTINATION_FRACTION = 0.25;
+
+/** Number of later packets after whose delivery a packet no longer counts as queued, although its relay has a queue. */
+const MAX_OVERTAKEN = DESTINATION_FRACTION * LIMITS.heldPackets;
 
 /**
  * Time to wait for a reply in each round of a discovery, as a multiple of `ackTimeout`. With the default settings, a
@@ -49,7 +78,7 @@ const ROUND_TIMEOUTS = [0.25, 1, 1.25];
 /** Hop limit of the first round, which finds nearby nodes without flooding the network (RFC 3561, section 6.4). */
 const FIRST_ROUND_HOPS = 2;
 
-/** Upper bound on the bytes that a route header and a private message ID add to a packet. */
+/** Upper bound on the bytes that a route header, a private message ID and a sequence number add to a packet. */
 const MAX_OVERHEAD_BYTES = 32;
 
 type Failure = Extract<RouteRepairStep, 'no-route' | 'loop' | 'hop-limit' | 'no-ack'>;
@@ -61,11 +90,18 @@ interface HeldPacket {
   readonly from: Peer | undefined;
   /** The acknowledgment ID of each attempt. A late acknowledgment of an earlier attempt still counts. */
   readonly ackIds: number[];
-  /** The next hop, path and time of the last attempt. */
+  attempts: number;
+  refusals: number;
+  /** Number of later packets to the destination that have been delivered since the last attempt. */
+  overtaken: number;
+  state: 'saving' | 'discovering' | 'sent' | 'refused';
+  /** The next hop, path and link entry of the last attempt. */
   nextHop: Peer | undefined;
   path: number;
-  sentAt: number;
-  /** Time at which the last attempt times out, in milliseconds, or Infinity while the packet waits for a discovery. */
+  queued: QueuedPacket | undefined;
+  /** Time of the last attempt, or undefined if the packet has waited in a queue and so yields no round-trip time. */
+  sentAt: number | undefined;
+  /** Time at which the state `sent` or `refused` ends, in milliseconds. Infinity in the other states. */
   deadline: number;
   failure: Failure;
 }
@@ -82,16 +118,31 @@ interface RelayedPacket {
   readonly to: Peer;
 }
 
+/** A relayed packet that the link to its next hop may not have delivered yet. */
+interface WaitingPacket extends RelayedPacket {
+  readonly ackId: number;
+  /** Identifies the origin and the destination. */
+  readonly flow: string;
+  readonly queued: QueuedPacket;
+  /** Whether the packet has arrived since the last round of reports. A short wait needs no report. */
+  isNew: boolean;
+}
+
 /** Sends and forwards the unicast packets of one node, and repairs the routes that they use. */
 export class RouteRepair implements PacketRouter, Timer {
   /** Number of private messages that were given up without an acknowledgment. */
   undeliveredCount = 0;
   private readonly router: Router;
-  /** The held packets, oldest first. */
+  /** Forwards the packets of unvalidated peers, which must not fill a link's queue or cause retransmissions. */
+  private readonly unqueuedRouter: Router;
+  /** The held packets, in the order of their last attempts. */
   private readonly held = new Set<HeldPacket>();
   private heldBytes = 0;
   private readonly heldByAckId = new Map<number, HeldPacket>();
   private readonly relayed = new Map<number, RelayedPacket>();
+  /** The waiting packets, oldest first. All attempts of one private message have the same key. */
+  private readonly waiting = new Map<string, WaitingPacket>();
+  private readonly queueReporter: Timer = { fire: () => this.reportWaiting() };
   private readonly discoveries = new Map<string, Discovery>();
   /** Time of the last data packet that asked for an acknowledgment, by destination, in milliseconds. */
   private readonly probedAt = new Map<string, number>();
@@ -105,8 +156,12 @@ export class RouteRepair implements PacketRouter, Timer {
     private readonly parts: RoutingComponents,
     private readonly routes: RoutingTable,
     private readonly discovery: RouteDiscovery,
+    queues: PacketQueues,
   ) {
-    this.router = new Router(parts.context, parts.peers, Math.max(parts.settings.hopLimit, LIMITS.hops));
+    const { context, peers, settings } = parts;
+    const maxHops = Math.max(settings.hopLimit, LIMITS.hops);
+    this.router = new Router(queues, peers, maxHops);
+    this.unqueuedRouter = new Router({ enqueue: (packet, to) => sendUnqueued(context, packet, to) }, peers, maxHops);
   }
 
   /** Number of held private messages, including those that this node forwards for other nodes. */
@@ -129,8 +184,27 @@ export class RouteRepair implements PacketRouter, Timer {
     return discovery !== undefined;
   }
 
-  /** Sends a packet that this node created. Returns `NO_PEER` if the packet is held until a route is found. */
-  send(packet: UnicastPacket): Peer | DropReason {
+  /** Returns whether another private message of this node can be held, whatever its size. */
+  hasRoomFor(destination: string): boolean {
+    const fits = (count: number, bytes: number, fraction: number): boolean =>
+      count < fraction * LIMITS.heldPackets && bytes + LIMITS.datagramBytes <= fraction * LIMITS.heldPacketBytes;
+    const own = [...this.held].filter((held) => held.packet.destination === destination && isOwnMessage(held));
+    const ownBytes = own.reduce((sum, { bytes }) => sum + bytes, 0);
+    return fits(this.held.size, this.heldBytes, 1) && fits(own.length, ownBytes, DESTINATION_FRACTION);
+  }
+
+  /** Sends a private message of this node as soon as `log` has persisted it. Check `hasRoomFor` first. */
+  sendMessage(message: PrivateMessage, log: DurableLog | undefined): void {
+    if (log === undefined) return void this.send(message);
+    const reserved = this.hold(message, undefined, 'saving');
+    log.whenPersisted(() => {
+      if (reserved !== undefined) this.release(reserved);
+      this.send(message);
+    });
+  }
+
+  /** Sends a packet that this node created, or holds it until a route is found. */
+  send(packet: UnicastPacket): DropReason | undefined {
     const { hopLimit } = this.routes;
     if (packet.kind !== 'dataRequest' || this.hasRoute(packet.destination))
       return this.originate(hopLimit > this.parts.settings.hopLimit ? { ...packet, hopLimit } : packet, undefined);
@@ -155,36 +229,70 @@ export class RouteRepair implements PacketRouter, Timer {
     if (nextHop === from && isData(packet) && this.memberStateOf(packet.destination) !== undefined) return 'loop';
     const hasHolder = route !== undefined || (isData(packet) && this.supportsRepair(from));
     const mayHold = !hasHolder && !isOwn && !peers.isUnvalidated(from) && packet.hopLimit > 0;
-    return dropReasonOf(mayHold ? this.originate(packet, from) : this.router.send(packet, nextHop, 0, path));
+    return mayHold ? this.originate(packet, from) : dropReasonOf(this.routerFor(from).send(packet, nextHop, 0, path));
   }
 
   /** Acknowledges a packet that is addressed to this node, if its holder asked for that. */
-  acknowledge({ route }: UnicastPacket, from: Peer): void {
-    if (route?.ackId && this.parts.settings.extensions) this.sendAck(route.ackId, RouteOutcome.delivered, from);
+  acknowledge({ route }: UnicastPacket, from: Peer, outcome: number = RouteOutcome.delivered): void {
+    if (route?.ackId && this.parts.settings.extensions) this.sendAck(route.ackId, outcome, from);
   }
 
   /** Applies an acknowledgment to a held packet, or passes it on toward the holder. */
   onAck({ id, outcome }: RouteAck, from: Peer): void {
     const relayed = this.relayed.get(id);
     if (relayed?.to === from) {
-      this.relayed.delete(id);
+      if (outcome !== RouteOutcome.queued) this.relayed.delete(id);
       this.sendAck(id, outcome, relayed.from);
     }
     const held = this.heldByAckId.get(id);
     if (held === undefined) return;
-    if (outcome !== RouteOutcome.delivered) return this.onRejected(held, id, failureOf(outcome));
-    const isLast = id === held.ackIds.at(-1);
-    const roundTrip = this.parts.context.now - held.sentAt + (isLast ? 0 : this.parts.settings.ackTimeout);
-    setBounded(this.roundTrips, held.packet.destination, roundTrip, LIMITS.returnRoutes);
+    if (outcome === RouteOutcome.queued) return this.restartTimeouts(held, 'queued');
+    if (outcome !== RouteOutcome.delivered) return this.onRejected(held, id, outcome);
+    if (held.sentAt !== undefined) {
+      const isLast = id === held.ackIds.at(-1);
+      const roundTrip = this.parts.context.now - held.sentAt + (isLast ? 0 : this.parts.settings.ackTimeout);
+      setBounded(this.roundTrips, held.packet.destination, roundTrip, LIMITS.returnRoutes);
+    }
+    this.restartTimeouts(held, 'delivered');
     this.release(held);
+  }
+
+  /**
+   * Restarts the timeouts of the packets that may be queued behind a packet. These are the later packets to the same
+   * destination and, at a relay, also the earlier packets that a link had to send again.
+   */
+  private restartTimeouts(reported: HeldPacket, outcome: 'queued' | 'delivered'): void {
+    const { destination } = reported.packet;
+    const deadline = this.parts.context.now + this.timeoutFor(destination);
+    let isLater = false;
+    for (const held of this.held) {
+      isLater ||= held === reported;
+      if (held.state !== 'sent' || held.packet.destination !== destination) continue;
+      if (isLater || (outcome === 'queued' && held.overtaken < MAX_OVERTAKEN)) postpone(held, deadline);
+      else if (outcome === 'delivered') held.overtaken++;
+    }
+  }
+
+  private timeoutFor(destination: string): number {
+    return Math.max(this.parts.settings.ackTimeout, 2 * (this.roundTrips.get(destination) ?? 0));
   }
 
   fire(now: number): void {
     for (const [destination, discovery] of [...this.discoveries])
       if (discovery.deadline <= now) this.endRound(destination, discovery);
-    for (const held of [...this.held]) if (held.deadline <= now) this.onFailure(held, 'no-ack');
+    for (const held of [...this.held]) if (held.deadline <= now) this.onDeadline(held);
     for (const { deadline } of [...this.discoveries.values(), ...this.held])
       this.parts.context.timers.armBy(this, deadline);
+  }
+
+  private onDeadline(held: HeldPacket): void {
+    const { destination } = held.packet;
+    if (held.state === 'refused')
+      return this.hasRoute(destination) ? void this.transmit(held) : this.onFailure(held, 'no-route');
+    const deadline = (held.queued?.activeAt ?? Number.NEGATIVE_INFINITY) + this.timeoutFor(destination);
+    if (deadline <= this.parts.context.now) this.onFailure(held, 'no-ack');
+    else if (held.queued?.isPending) postpone(held, deadline);
+    else held.deadline = deadline;
   }
 
   /** Forwards a packet whose holder expects an acknowledgment. */
@@ -197,7 +305,7 @@ export class RouteRepair implements PacketRouter, Timer {
   ): DropReason | undefined {
     const held = this.heldByAckId.get(ackId);
     if (held !== undefined) {
-      this.onRejected(held, ackId, 'loop');
+      this.onRejected(held, ackId, RouteOutcome.loop);
       return 'loop';
     }
     const earlier = this.relayed.get(ackId);
@@ -205,13 +313,56 @@ export class RouteRepair implements PacketRouter, Timer {
     if (earlier !== undefined) return this.reject(ackId, RouteOutcome.loop, earlier.from);
     if (packet.hopLimit <= 0) return this.reject(ackId, RouteOutcome.hopLimit, from);
     if (nextHop === undefined || this.isUnconfirmed(nextHop)) return this.reject(ackId, RouteOutcome.noRoute, from);
-    if (this.supportsRepair(nextHop)) {
-      setBounded(this.relayed, ackId, { from, to: nextHop }, LIMITS.routePaths);
-      return dropReasonOf(this.router.send(packet, nextHop, ackId, path));
-    }
+    if (this.supportsRepair(nextHop)) return this.enqueueRelayed(packet, ackId, path, { from, to: nextHop });
     this.sendAck(ackId, RouteOutcome.delivered, from);
     if (packet.kind === 'private' && this.handedOver.isDuplicate(packet)) return 'duplicate';
     return dropReasonOf(this.router.send(packet, nextHop));
+  }
+
+  /** Passes a relayed packet to the next link, unless that link still has an earlier attempt. */
+  private enqueueRelayed(
+    packet: UnicastPacket,
+    ackId: number,
+    path: number,
+    hops: RelayedPacket,
+  ): DropReason | undefined {
+    const flow = `${packet.origin}\0${packet.destination}`;
+    const key = `${(packet.kind === 'private' && packet.id) || ackId}\0${flow}`;
+    const earlier = this.waiting.get(key);
+    if (earlier?.queued.isPending && earlier.from === hops.from && earlier.to === hops.to) return 'duplicate';
+    const queued = this.routerFor(hops.from).send(packet, hops.to, ackId, path);
+    if (queued === 'busy' && this.parts.peers.isValidated(hops.to)) this.sendAck(ackId, RouteOutcome.busy, hops.from);
+    if (typeof queued === 'string') return queued;
+    setBounded(this.relayed, ackId, hops, LIMITS.routePaths);
+    if (queued.isPending)
+      setBounded(this.waiting, key, { ...hops, ackId, flow, queued, isNew: true }, LIMITS.routePaths);
+    this.scheduleQueueReport();
+    return undefined;
+  }
+
+  /** Reports the oldest waiting packet of each flow to its holder, unless the next hop has stopped responding. */
+  private reportWaiting(): void {
+    const { context, settings } = this.parts;
+    const reported = new Set<string>();
+    for (const [key, waiting] of this.waiting) {
+      const { ackId, from, flow, queued } = waiting;
+      if (!queued.isPending) this.waiting.delete(key);
+      else if (waiting.isNew) waiting.isNew = false;
+      else if (!reported.has(flow) && this.relayed.has(ackId) && context.now - queued.activeAt < settings.ackTimeout) {
+        reported.add(flow);
+        this.sendAck(ackId, RouteOutcome.queued, from);
+      }
+    }
+    this.scheduleQueueReport();
+  }
+
+  private scheduleQueueReport(): void {
+    const { context, settings } = this.parts;
+    if (this.waiting.size > 0)
+      context.timers.armBy(
+        this.queueReporter,
+        context.now + Math.ceil(settings.ackTimeout / QUEUE_REPORTS_PER_TIMEOUT),
+      );
   }
 
   private reject(ackId: number, outcome: number, to: Peer): DropReason {
@@ -224,20 +375,20 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 
   /** Sends a packet for which this node is the holder, and holds the packet if its route can be repaired. */
-  private originate(packet: UnicastPacket, from: Peer | undefined): Peer | DropReason {
+  private originate(packet: UnicastPacket, from: Peer | undefined): DropReason | undefined {
     const { destination } = packet;
     const nextHop = this.routes.nextHop(destination);
     const isUsable = nextHop !== undefined && !this.isUnconfirmed(nextHop);
     const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.discovery.isAvailable(from === undefined);
-    const held = shouldHold ? this.hold(packet, from) : undefined;
+    const held = shouldHold ? this.hold(packet, from, 'discovering') : undefined;
     if (held !== undefined) {
       // Wait for a discovery that is in progress, so that the packet does not overtake earlier packets.
       const mustWait = !isUsable || this.discoveries.has(destination);
       if (!mustWait) return this.transmit(held);
-      if (this.discover(destination, 'no-route', from === undefined) !== undefined) return NO_PEER;
+      if (this.discover(destination, 'no-route', from === undefined) !== undefined) return undefined;
       this.release(held);
     }
-    return this.router.send(packet, nextHop, 0, this.routes.pathTo(destination));
+    return dropReasonOf(this.router.send(packet, nextHop, 0, this.routes.pathTo(destination)));
   }
 
   private wantsAck(packet: UnicastPacket, from: Peer | undefined, nextHop: Peer): boolean {
@@ -253,20 +404,17 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /**
    * Stores a packet, or returns undefined if it is too large or too many are held. Half of the capacity is reserved for
-   * this node's own private messages, because remote nodes can cause every other packet.
+   * this node's own private messages, because remote nodes can cause every other packet. `hasRoomFor` limits those
+   * messages.
    */
-  private hold(original: UnicastPacket, from: Peer | undefined): HeldPacket | undefined {
+  private hold(original: UnicastPacket, from: Peer | undefined, state: HeldPacket['state']): HeldPacket | undefined {
     const { outbox } = this.parts.context;
-    const isOwnMessage = original.kind === 'private' && from === undefined;
-    const share = isOwnMessage ? 1 : 0.5;
+    const isOwn = isOwnMessage({ packet: original, from });
     const bytes = outbox.sizeOf(original);
     // An oversized attempt would never be acknowledged, which would let the sender displace a working route.
     if (bytes + MAX_OVERHEAD_BYTES > LIMITS.datagramBytes) return undefined;
-    const hasTooMany = this.held.size >= share * LIMITS.heldPackets;
-    if (hasTooMany || this.heldBytes + bytes > share * LIMITS.heldPacketBytes) {
-      if (isOwnMessage) outbox.onLimit?.(hasTooMany ? 'heldPackets' : 'heldPacketBytes');
-      return undefined;
-    }
+    const isHalfFull = this.held.size >= LIMITS.heldPackets / 2 || this.heldBytes + bytes > LIMITS.heldPacketBytes / 2;
+    if (isHalfFull && !isOwn) return undefined;
     const held: HeldPacket = {
       packet: this.retainable(original),
       bytes,
@@ -274,7 +422,12 @@ export class RouteRepair implements PacketRouter, Timer {
       ackIds: [],
       nextHop: undefined,
       path: 0,
-      sentAt: 0,
+      attempts: 0,
+      refusals: 0,
+      overtaken: 0,
+      state,
+      queued: undefined,
+      sentAt: undefined,
       deadline: Number.POSITIVE_INFINITY,
       failure: 'no-route',
     };
@@ -301,28 +454,56 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 
   /** Sends a held packet along the current route, which must exist. */
-  private transmit(held: HeldPacket): Peer | DropReason {
-    const { context, settings } = this.parts;
+  private transmit(held: HeldPacket): DropReason | undefined {
+    const { context, peers } = this.parts;
     const { destination } = held.packet;
     const nextHop = this.routes.nextHop(destination) as Peer;
     if (!this.supportsRepair(nextHop)) {
       this.release(held);
-      return this.router.send(held.packet, nextHop);
+      return dropReasonOf(this.router.send(held.packet, nextHop));
     }
+    const isStillQueued = nextHop === held.nextHop && held.queued?.isPending === true;
+    held.attempts++;
+    this.wait(held, 'sent', this.timeoutFor(destination));
+    if (isStillQueued) return undefined;
     const ackId = this.newId();
     held.ackIds.push(ackId);
     this.heldByAckId.set(ackId, held);
+    // `held` must have the order of the queues.
+    if (this.held.delete(held)) this.held.add(held);
+    held.overtaken = 0;
     held.nextHop = nextHop;
     held.path = this.routes.pathTo(destination);
     held.sentAt = context.now;
-    held.deadline = context.now + Math.max(settings.ackTimeout, 2 * (this.roundTrips.get(destination) ?? 0));
-    this.parts.context.timers.armBy(this, held.deadline);
-    return this.router.send(held.packet, nextHop, ackId, held.path);
+    const result = this.router.send(held.packet, nextHop, ackId, held.path);
+    held.queued = typeof result === 'string' ? undefined : result;
+    if (result !== 'busy' || !peers.isValidated(nextHop)) return dropReasonOf(result);
+    this.onRefused(held);
+    return undefined;
+  }
+
+  private wait(held: HeldPacket, state: 'sent' | 'refused', duration: number): void {
+    const { now, timers } = this.parts.context;
+    held.state = state;
+    held.deadline = now + duration;
+    timers.armBy(this, held.deadline);
+  }
+
+  /** Pauses after an attempt for which a node had no room. The route works, so the attempt does not count. */
+  private onRefused(held: HeldPacket): void {
+    held.attempts--;
+    if (isData(held.packet)) this.release(held);
+    else if (++held.refusals > MAX_REFUSALS) this.giveUp(held);
+    else this.wait(held, 'refused', held.refusals * this.parts.settings.ackTimeout);
   }
 
   /** Handles a negative acknowledgment, unless it refers to an attempt that has already failed. */
-  private onRejected(held: HeldPacket, ackId: number, failure: Failure): void {
-    if (ackId !== held.ackIds.at(-1) || held.deadline === Number.POSITIVE_INFINITY) return;
+  private onRejected(held: HeldPacket, ackId: number, outcome: number): void {
+    if (ackId !== held.ackIds.at(-1)) return;
+    held.queued = undefined;
+    if (held.state !== 'sent') return;
+    if (outcome === RouteOutcome.busy) return this.onRefused(held);
+    const failure = failureOf(outcome);
     // Another node chose the hop limit of a forwarded packet. It must not be able to displace a working route that way.
     if (failure === 'hop-limit' && held.from !== undefined) this.release(held);
     else this.onFailure(held, failure);
@@ -331,9 +512,10 @@ export class RouteRepair implements PacketRouter, Timer {
   private onFailure(held: HeldPacket, failure: Failure): void {
     const { destination } = held.packet;
     held.deadline = Number.POSITIVE_INFINITY;
+    held.state = 'discovering';
     held.failure = failure;
     const path = this.routes.pathTo(destination);
-    if (held.ackIds.length >= MAX_ATTEMPTS) this.giveUp(held);
+    if (held.attempts >= MAX_ATTEMPTS) this.giveUp(held);
     // Another packet has caused a repair since this one was sent.
     else if (path !== 0 && path !== held.path) this.transmit(held);
     else if (this.discover(destination, failure, held.from === undefined) === undefined) this.resume(held, false);
@@ -402,9 +584,12 @@ export class RouteRepair implements PacketRouter, Timer {
     const discovery = this.discoveries.get(destination);
     this.discoveries.delete(destination);
     for (const held of [...this.held])
-      if (held.packet.destination === destination && held.deadline === Number.POSITIVE_INFINITY)
-        this.resume(held, isRepaired);
+      if (held.packet.destination === destination && held.state === 'discovering') this.resume(held, isRepaired);
     for (const onEnd of discovery?.onEnd ?? []) onEnd();
+  }
+
+  private routerFor(from: Peer): Router {
+    return this.parts.peers.isUnvalidated(from) ? this.unqueuedRouter : this.router;
   }
 
   private supportsRepair(peer: Peer): boolean {
@@ -427,6 +612,15 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 }
 
+function postpone(held: HeldPacket, deadline: number): void {
+  held.deadline = Math.max(held.deadline, deadline);
+  held.sentAt = undefined;
+}
+
+function isOwnMessage({ packet, from }: Pick<HeldPacket, 'packet' | 'from'>): boolean {
+  return packet.kind === 'private' && from === undefined;
+}
+
 function isData({ kind }: UnicastPacket): boolean {
   return kind === 'dataRequest' || kind === 'dataReply';
 }
@@ -436,6 +630,6 @@ function failureOf(outcome: number): Exclude<Failure, 'no-ack'> {
   return outcome === RouteOutcome.hopLimit ? 'hop-limit' : 'no-route';
 }
 
-function dropReasonOf(hopOrReason: Peer | DropReason): DropReason | undefined {
-  return typeof hopOrReason === 'string' ? hopOrReason : undefined;
+function dropReasonOf(result: SendResult): DropReason | undefined {
+  return typeof result === 'string' ? result : undefined;
 }

@@ -1,7 +1,7 @@
 // Sends unicast packets (private messages, data requests, data replies and search replies) to a given next hop. The
 // router enforces the hop limit and removes the extensions that the next hop does not support.
 
-import type { Context, Peer } from '../protocol/context.js';
+import type { PacketQueues, Peer, QueuedPacket } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
@@ -15,6 +15,9 @@ import {
   type UnicastPacket,
 } from '../protocol/packet.js';
 
+/** The packet in the care of its link, or the reason why the packet was dropped. */
+export type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;
+
 interface PeerCapabilities {
   hasCapability(peer: Peer, capability: number): boolean;
 }
@@ -25,7 +28,7 @@ interface PeerCapabilities {
  */
 export class Router {
   constructor(
-    private readonly context: Context,
+    private readonly queues: PacketQueues,
     private readonly peers: PeerCapabilities,
     /**
      * Cap on the hop limit of forwarded packets. Without it, a packet could make four billion hops in a forged routing
@@ -35,15 +38,10 @@ export class Router {
   ) {}
 
   /**
-   * Sends a packet to its next hop. Returns the next hop, or the reason why the packet was dropped. `ackId` and `path`
-   * are the fields of the packet's `RouteHeader`, which is omitted if both are 0.
+   * Passes a packet to the link to its next hop. `ackId` and `path` are the fields of the packet's `RouteHeader`, which
+   * is omitted if both are 0.
    */
-  send(
-    packet: UnicastPacket,
-    nextHop: Peer | undefined,
-    ackId = 0,
-    path = 0,
-  ): Peer | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'> {
+  send(packet: UnicastPacket, nextHop: Peer | undefined, ackId = 0, path = 0): SendResult {
     if (packet.hopLimit <= 0) return 'hop-limit';
     if (nextHop === undefined) return 'no-route';
     if (hasMore(packet) && !this.peers.hasCapability(nextHop, Capability.bundles))
@@ -51,25 +49,25 @@ export class Router {
     const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.maxHops) - 1, nextHop);
     if (isEmptied(packet, copy)) return 'no-route';
     const hasHeader = (ackId !== 0 || path !== 0) && this.peers.hasCapability(nextHop, Capability.routes);
-    return this.context.outbox.send(hasHeader ? { ...copy, route: { ackId, path } } : copy, nextHop) ? nextHop : 'busy';
+    return this.queues.enqueue(hasHeader ? { ...copy, route: { ackId, path } } : copy, nextHop) ?? 'busy';
   }
 
   /**
    * Sends one packet per block, for a next hop that does not support multi-block packets. Blocks beyond the protocol
    * limit are discarded.
    */
-  private sendOneByOne(packet: DataRequest | DataReply, nextHop: Peer): ReturnType<Router['send']> {
+  private sendOneByOne(packet: DataRequest | DataReply, nextHop: Peer): SendResult {
     const { origin, destination, hopLimit, hashValue } = packet;
     if (packet.kind === 'dataRequest') {
-      const hopOrReason = this.send(dataRequest(origin, destination, hopLimit, hashValue), nextHop);
+      const result = this.send(dataRequest(origin, destination, hopLimit, hashValue), nextHop);
       for (const each of packet.more.slice(0, LIMITS.blocksPerRequest - 1))
         this.send(dataRequest(origin, destination, hopLimit, each), nextHop);
-      return hopOrReason;
+      return result;
     }
-    const hopOrReason = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data), nextHop);
+    const result = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data), nextHop);
     for (const block of packet.more.slice(0, LIMITS.blocksPerReply - 1))
       this.send(dataReply(origin, destination, hopLimit, block.hashValue, block.data), nextHop);
-    return hopOrReason;
+    return result;
   }
 
   /**

@@ -2,6 +2,7 @@
 
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { privateBacklogError } from '../../core/unicast/private-messages.js';
 import type { WaitOptions } from './change-notifier.js';
 import type { NodeControl } from './node-control.js';
 
@@ -13,18 +14,17 @@ const RETRY_AFTER_SECONDS = 1;
  * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
  *
  * @param wait The conditions that end the wait early. By default, the wait has no time limit.
- * @param isPrivate Whether the message is private. A private message waits only for the disk.
+ * @param destination The recipient of a private message, which waits for earlier private messages instead of the backlog.
  * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED if the node is stopping, or the error of `publish`.
  */
 export async function withBackpressure<T>(
   control: Pick<NodeControl, 'clock' | 'command' | 'query' | 'until'>,
   publish: () => T,
   { timeout = Number.POSITIVE_INFINITY, signal, armDeadline }: Partial<WaitOptions> = {},
-  isPrivate = false,
+  destination?: string,
 ): Promise<T> {
   // A draining node ends the wait too, so that `publish` refuses the message at once.
-  const mayProceed = (node: Node): boolean =>
-    node.isDraining || (!node.isWaitingForDisk && (isPrivate || hasBacklogSpace(node)));
+  const mayProceed = (node: Node): boolean => node.isDraining || (!node.isWaitingForDisk && hasRoom(node, destination));
   if (control.query(mayProceed)) return publish();
   const { clock } = control;
   const expired = new AbortController();
@@ -38,18 +38,21 @@ export async function withBackpressure<T>(
   try {
     while (!control.query(mayProceed)) await control.until(mayProceed, ended);
   } catch (error) {
-    throw ended.aborted && error === ended.reason ? control.query(backlogFullError) : error;
+    throw ended.aborted && error === ended.reason
+      ? control.query((node) => backlogFullError(node, destination))
+      : error;
   } finally {
     for (const cleanup of cleanups) cleanup?.();
   }
   return publish();
 }
 
-function hasBacklogSpace(node: Node): boolean {
-  return !node.hasFullBacklog;
+function hasRoom(node: Node, destination: string | undefined): boolean {
+  return destination === undefined ? !node.hasFullBacklog : node.services.hasRoomFor(destination);
 }
 
-function backlogFullError({ backlogCount, isWaitingForDisk }: Node): PeersterError {
+function backlogFullError({ backlogCount, isWaitingForDisk }: Node, destination: string | undefined): PeersterError {
+  if (destination !== undefined && !isWaitingForDisk) return privateBacklogError(destination);
   const cause = isWaitingForDisk
     ? "this node's disk is not keeping up"
     : `no neighbor has received this node's last ${backlogCount} messages yet`;

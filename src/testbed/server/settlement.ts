@@ -1,6 +1,7 @@
 // The conditions of convergence other than having the same rumors: accurate member lists, completed shutdowns, saved
 // messages, and no private message in flight. AwaitConverged in network.proto describes them for users.
 
+import type { Node } from '../../core/node.js';
 import type { Member } from '../../core/protocol/member.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { isInTransit } from '../checker/undelivered.js';
@@ -78,6 +79,9 @@ export class Settlement {
       return `${engine.names[unavailable]} does not respond to requests for its member list`;
     const message = tracer.messages.findLast(({ hops }) => hops.some((hop) => isInTransit(hop, engine.time)));
     if (message !== undefined) return `a private message from ${message.origin} to ${message.destination} is in flight`;
+    const senders = new Set(tracer.messages.flatMap(({ hops }) => hops.flatMap(({ from, to }) => [from, to])));
+    const queuing = [...senders].find((node) => isUp(node) && this.coreOf(node)?.hasQueuedPrivateMessages);
+    if (queuing !== undefined) return `private messages are queued at ${engine.names[queuing]}`;
     if (!this.areAllSaved()) return `${engine.names[this.lastCheckedDisk]} is still saving messages to its disk`;
     if (this.agreedAt === engine.time.now) return undefined;
     const difference = this.agreement?.describeDifference();
@@ -92,9 +96,14 @@ export class Settlement {
     return engine.names.some((_, node) => engine.state(node) === 'down');
   }
 
-  private viewOf(index: number): MemberView | undefined {
+  /** Returns a node's core, or undefined if the node runs in another process. */
+  private coreOf(index: number): Node | undefined {
     const { engine } = this.hosted;
-    const node = engine.node?.(index) ?? engine.control(index)?.query((each) => each);
+    return engine.node?.(index) ?? engine.control(index)?.query((each) => each);
+  }
+
+  private viewOf(index: number): MemberView | undefined {
+    const node = this.coreOf(index);
     if (node === undefined) return this.remoteViews.get(index);
     return { find: (name) => node.membership?.find(name), settings: node.settings };
   }

@@ -136,11 +136,11 @@ export class FilesHarness {
     return sent;
   }
 
-  private send(packet: DataRequest | DataReply): Peer | DropReason {
+  private send(packet: DataRequest | DataReply): DropReason | undefined {
     if (this.unreachable.has(packet.destination)) return 'no-route';
     if (packet.kind === 'dataReply') this.sent.push(packet);
     else this.recordRequest(packet);
-    return peer(1);
+    return undefined;
   }
 }
 

@@ -11,6 +11,7 @@ import {
   dataRequest,
   fingerprintPacket,
   historyPacket,
+  isBulkPacket,
   LISTED_ORIGINS,
   MIN_CHALLENGE,
   type Packet,
@@ -29,6 +30,7 @@ import {
   strategyMessage,
   treeStatus,
   want,
+  withSequence,
 } from '../../../src/core/protocol/packet.js';
 import type { Bundle, PathPacket, WirePacket } from '../../../src/wire/codec.js';
 import { splitPacket } from '../../../src/wire/fragments.js';
@@ -239,6 +241,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   fingerprints,
   extendedRequest,
   multiBlockReply,
+  fc.tuple(multiBlockReply.filter(isBulkPacket), fc.integer({ min: 1 })).map((fields) => withSequence(...fields)),
   extendedReply,
   bundle,
   tree,

@@ -28,6 +28,10 @@ import { textOf } from '../../support/messages.js';
  * destination of a private message are swapped for the reference dialect.
  */
 export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipPacket {
+  if ('sequence' in packet) {
+    const { sequence, ...content } = packet;
+    return { ...toGeneratedPacket(content as WirePacket, dialect), sequence: sequence as number };
+  }
   const empty = GossipPacket.fromPartial({});
   if (isStatusPacket(packet)) return { ...empty, status: statusMessageOf(packet) };
   switch (packet.kind) {
@@ -107,7 +111,15 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         })),
         ...(packet.progress.holder !== '' && { holder: packet.progress.holder }),
       };
-      return { ...empty, [packet.kind]: { number: BigInt(packet.number), entries, ...(progress && { progress }) } };
+      return {
+        ...empty,
+        [packet.kind]: {
+          number: BigInt(packet.number),
+          entries,
+          packets: [...(packet.packets ?? [])],
+          ...(progress && { progress }),
+        },
+      };
     }
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };

@@ -3,12 +3,16 @@
 // Links are short-lived, because most neighbors are idle. Without load, a link is closed as soon as nothing is outstanding.
 
 import { LoadMeter, Pacer } from '../../peers/meters.js';
+import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';
+import { LIMITS } from '../../protocol/limits.js';
+import type { BulkPacket } from '../../protocol/packet.js';
 import { Capability } from '../../protocol/packet.js';
 import { type Peer } from '../../protocol/peer.js';
 import { type Timer } from '../../protocol/timers.js';
 import { type NodeComponents } from '../components.js';
 import { CourseLink } from './course-link.js';
 import { type DeliveryListener, Link, type LinkHost } from './link.js';
+import type { SequencePool } from './packet-sequence.js';
 import { PeersterLink } from './peerster-link.js';
 
 /** Opens the right kind of link for each neighbor, and runs the timer and the rate limits that the links share. */
@@ -18,6 +22,8 @@ export class LinkTable implements LinkHost, Timer {
   /** Undefined while no link is open. */
   private links: Map<Peer, Link> | undefined;
   private woken: Set<{ flush(): void }> | undefined;
+  /** The field is only declared, so that it takes no space in a node that sends only rumors. */
+  declare private pool?: SequencePool;
   private catchUpPacer: Pacer | undefined;
   private redundantPacer: Pacer | undefined;
 
@@ -56,6 +62,23 @@ export class LinkTable implements LinkHost, Timer {
     }
     link.usedAt = this.parts.context.now;
     return link;
+  }
+
+  /** See `PacketQueues.enqueue`. A course node or an unvalidated address gets the packet at once, without a number. */
+  enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined {
+    const { context, peers } = this.parts;
+    const isData = packet.kind === 'dataRequest' || packet.kind === 'dataReply';
+    const link =
+      !isData && peers.hasCapability(to, Capability.streams) && peers.isValidated(to) ? this.open(to) : undefined;
+    const bytes = link === undefined ? 0 : context.outbox.sizeOf(packet) + MAX_SEQUENCE_BYTES;
+    if (!(link instanceof PeersterLink) || bytes > LIMITS.datagramBytes) return sendUnqueued(context, packet, to);
+    this.pool ??= { random: context.secureRandom('sequences'), queuedBytes: 0 };
+    return link.enqueue(packet, bytes, this.pool);
+  }
+
+  /** Whether private messages are waiting for the window of any link. */
+  get hasUnsentMessages(): boolean {
+    return this.all.some((link) => link instanceof PeersterLink && link.hasUnsentMessages);
   }
 
   closeIfIdle(peer: Peer): void {
@@ -114,6 +137,9 @@ export class LinkTable implements LinkHost, Timer {
     return this.catchUpPacer;
   }
 }
+
+/** Maximum number of bytes that a sequence number adds to a packet. */
+const MAX_SEQUENCE_BYTES = 7;
 
 /** Idle time after which a link is closed, in milliseconds. */
 const IDLE_TIMEOUT_MS = 5_000;

@@ -17,6 +17,8 @@
 
 import { CongestionController, INITIAL_WINDOW_BYTES, RoundTripTime } from '../../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../../peers/neighbor.js';
+import type { QueuedPacket } from '../../protocol/context.js';
+import type { BulkPacket } from '../../protocol/packet.js';
 import {
   type Checkpoint,
   type CheckpointEntry,
@@ -36,6 +38,7 @@ import { type Gap, MAX_CHEAP_STATUS_BYTES, offerHistory, sendableRange } from '.
 import { type VectorComparison } from '../vector-comparison.js';
 import { Cursor, mergeRanges, type Span } from './cursor.js';
 import { type GapFilter, Link, rumorSize } from './link.js';
+import { PacketSequence, type SequencePool } from './packet-sequence.js';
 import { RumorQueue } from './rumor-queue.js';
 
 /** Minimum number of bytes between two checkpoints. With a large window, there are four checkpoints per window. */
@@ -74,6 +77,9 @@ const MAX_UNVALIDATED_GAPS = 64;
  */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
+/** The kinds of traffic that take turns in the window. */
+const TURNS = ['rumors', 'private', 'searchReply'] as const;
+
 interface UnansweredCheckpoint {
   readonly number: number;
   readonly sentAt: number;
@@ -92,6 +98,11 @@ interface RumorRequest {
 export class PeersterLink extends Link implements Timer {
   private rumorQueue: RumorQueue | undefined;
   private requests: Map<Origin, RumorRequest> | undefined;
+  private packets: PacketSequence | undefined;
+  /** Index of the entry of `TURNS` that goes next. */
+  private turn = 0;
+  /** Whether the last flush may have left traffic waiting for the window. */
+  private isBacklogged = false;
   private controller: CongestionController | undefined;
   private estimate: RoundTripTime | undefined;
   /** Number of bytes by which history has fallen short of its share of the window. */
@@ -148,6 +159,8 @@ export class PeersterLink extends Link implements Timer {
   /** Discards the queue and the window. The neighbor's next Status reveals what it is still missing. */
   private deactivate(): void {
     this.parts.context.timers.disarm(this);
+    this.packets?.close();
+    this.packets = undefined;
     this.rumorQueue = this.requests = this.controller = undefined;
     this.unlisted = [];
     this.unanswered = [];
@@ -261,6 +274,37 @@ export class PeersterLink extends Link implements Timer {
     this.host.wake(this);
   }
 
+  // The other packets to send.
+
+  /** Queues a packet of `bytes` bytes, and sends it at once if nothing is waiting. Returns undefined if there is no room. */
+  enqueue(packet: BulkPacket, bytes: number, pool: SequencePool): QueuedPacket | undefined {
+    this.activate();
+    this.packets ??= new PacketSequence(this.parts, this.peer, this.rtt, this.congestion, pool);
+    const queued = this.packets.add(packet, bytes);
+    if (!this.isBacklogged) this.sendPackets(packet.kind);
+    return queued;
+  }
+
+  /** Whether private messages are waiting for the window. */
+  get hasUnsentMessages(): boolean {
+    return this.packets?.hasUnsent('private') === true;
+  }
+
+  /** Gives one turn to the packets of a kind. Returns whether any were sent. */
+  private sendPackets(kind: BulkPacket['kind']): boolean {
+    const { now } = this.parts.context;
+    let total = 0;
+    while (this.readyAt <= now && total < TURN_BYTES) {
+      const bytes = this.packets?.sendNext(kind) ?? 0;
+      if (bytes === 0) break;
+      total += bytes;
+      this.unlistedBytes += bytes;
+      this.checkpointAt = Math.min(this.checkpointAt, now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
+      if (this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4)) this.sendCheckpoint();
+    }
+    return total > 0;
+  }
+
   // Sending.
 
   fire(): void {
@@ -305,15 +349,26 @@ export class PeersterLink extends Link implements Timer {
     do this.queue.plan(this.congestion.window);
     while (this.readyAt <= now && this.usedBytes < limit && this.sendNext(loading));
     if (this.readyAt > now) this.congestion.onBlocked(now);
-    if (this.readyAt > now || this.usedBytes >= limit) return this.readyAt;
+    this.isBacklogged = this.readyAt > now || this.usedBytes >= limit;
+    if (this.isBacklogged) return this.readyAt;
     return loading.size > 0 ? now + DISK_RETRY_MS : Number.POSITIVE_INFINITY;
   }
 
+  /** Gives one turn to the next kind of traffic that has something to send. Returns false if there is none. */
+  private sendNext(loading: Set<Cursor | RumorRequest>): boolean {
+    if (this.packets?.isIdle !== false) return this.sendRumors(loading);
+    return TURNS.some(() => {
+      const kind = TURNS[this.turn] as (typeof TURNS)[number];
+      this.turn = (this.turn + 1) % TURNS.length;
+      return kind === 'rumors' ? this.sendRumors(loading) : this.sendPackets(kind);
+    });
+  }
+
   /**
-   * Gives one turn to the most urgent traffic: new rumors, then requested rumors, then history. Returns false if nothing
+   * Gives one turn to the most urgent rumors: new rumors, then requested rumors, then history. Returns false if nothing
    * can be sent. `loading` collects the senders whose next rumor is being read from disk.
    */
-  private sendNext(loading: Set<Cursor | RumorRequest>): boolean {
+  private sendRumors(loading: Set<Cursor | RumorRequest>): boolean {
     const fresh = findReady(this.queue.fresh, loading);
     const old = findReady(this.requests?.values() ?? [], loading) ?? findReady(this.queue.history, loading);
     const next = this.historyDeficit >= TURN_BYTES ? (old ?? fresh) : (fresh ?? old);
@@ -498,12 +553,13 @@ export class PeersterLink extends Link implements Timer {
       return { origin: cursor.origin.name, nextId: cursor.end, ranges: listed, isRefused: false };
     });
     this.unanswered.push({ number, sentAt: now, cursors: [...ranges.keys()], spans });
-    outbox.send({ kind: 'checkpoint', number, entries }, this.peer);
+    const unresolved = this.packets?.unresolved;
+    outbox.send({ kind: 'checkpoint', number, entries, ...(unresolved && { packets: [unresolved] }) }, this.peer);
   }
 
   // Reports.
 
-  onReport({ number, entries }: Checkpoint): void {
+  onReport({ number, entries, packets = [] }: Checkpoint): void {
     const { now } = this.parts.context;
     const index = this.unanswered.findIndex((each) => each.number === number);
     const checkpoint = this.unanswered[index];
@@ -522,6 +578,8 @@ export class PeersterLink extends Link implements Timer {
       this.queue.reportDueAt = now;
       for (const span of spans) if (span.cursor.spans.has(span)) this.list(span, now);
     }
+    const askAt = this.packets?.onReport(packets, checkpoint.sentAt);
+    if (askAt !== undefined) this.checkpointAt = Math.min(this.checkpointAt, askAt, now + CHECKPOINT_DELAY_MS);
     const byCursor = new Map(checkpoint.cursors.map((cursor, at) => [cursor, entries[at] as CheckpointEntry]));
     for (const span of checkpoint.spans)
       if (span.cursor.spans.has(span))

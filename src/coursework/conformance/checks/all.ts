@@ -53,7 +53,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the requirement applies only to links between members': 'J1 J2 J3 J4 J5 J6 J7 J8 J9 J10 J11 J12 J13 J14 J15 J16',
   'the requirement applies only to nodes with a cluster key': 'Z1 Z2 Z3 Z4 Z5 Z6 Z7 Z8 Z9 Z10 Z11 Z12 Z13 Z14',
   'the requirement applies only to nodes that keep a member table': 'V1 V2 V3 V4 V5 V6 V7 V8 V9 V10 V11 V12 V13 V14',
-  'the requirement applies only to nodes that support streams': 'L10 L11 L12 L13 L14',
+  'the requirement applies only to nodes that support streams': 'L10 L11 L12 L13 L14 L15',
   'the requirement applies only to nodes with the history capability': 'H1 H2 H3 H4 H5 H6 H7 H8 H9 H10',
   'testing the requirement would take too much time or memory': 'P5 G17 R5 F5 B2',
   'the requirement cannot be checked because L4 allows retransmissions': 'G8',

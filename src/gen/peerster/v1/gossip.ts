@@ -134,6 +134,13 @@ export interface GossipPacket {
     | Checkpoint
     | undefined;
   /**
+   * The packet's number in the sequence of its link, by which checkpoints refer to a packet that is not a rumor. This
+   * field accompanies another field. Sent only to peers that have announced the fragments capability.
+   */
+  sequence?:
+    | number
+    | undefined;
+  /**
    * A piece of a packet that is too large for the path. Sent only to peers that have announced the fragments
    * capability, and to cluster members. This field is a Peerster extension.
    */
@@ -808,8 +815,8 @@ export interface RouteAck {
     | number
     | undefined;
   /**
-   * The outcome: 0 if the packet was delivered, 1 if a node had no route, 2 if the packet looped, and 3 if it reached
-   * its hop limit.
+   * The outcome: 0 if the packet was delivered, 1 if a node had no route, 2 if the packet looped, 3 if it reached
+   * its hop limit, 4 if a node had no room for it, and 5 if it is still queued at a relay.
    */
   outcome?: number | undefined;
 }
@@ -932,6 +939,11 @@ export interface Checkpoint {
     | undefined;
   /** One entry per origin, and at most 128. A report has the same origins in the same order as its checkpoint. */
   entries: CheckpointEntry[];
+  /**
+   * In a checkpoint, one range that covers the `GossipPacket.sequence` of every packet in flight. In a report, the
+   * received numbers among them.
+   */
+  packets: IdRange[];
   /** A query about what the receiver has received and saved, or the answer. If this field is set, `entries` is empty. */
   progress: ProgressMessage | undefined;
 }
@@ -1011,6 +1023,7 @@ function createBaseGossipPacket(): GossipPacket {
     members: undefined,
     checkpoint: undefined,
     checkpointReport: undefined,
+    sequence: undefined,
     fragment: undefined,
     pathProbe: undefined,
   };
@@ -1077,6 +1090,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.checkpointReport !== undefined) {
       Checkpoint.encode(message.checkpointReport, writer.uint32(226).fork()).join();
+    }
+    if (message.sequence !== undefined) {
+      writer.uint32(232).uint32(message.sequence);
     }
     if (message.fragment !== undefined) {
       Fragment.encode(message.fragment, writer.uint32(242).fork()).join();
@@ -1260,6 +1276,14 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.checkpointReport = Checkpoint.decode(reader, reader.uint32());
             continue;
           }
+          case 29: {
+            if (tag !== 232) {
+              break;
+            }
+
+            message.sequence = reader.uint32();
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1350,6 +1374,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.checkpoint_report)
         ? Checkpoint.fromJSON(object.checkpoint_report)
         : undefined,
+      sequence: isSet(object.sequence) ? globalThis.Number(object.sequence) : undefined,
       fragment: isSet(object.fragment) ? Fragment.fromJSON(object.fragment) : undefined,
       pathProbe: isSet(object.pathProbe)
         ? PathProbe.fromJSON(object.pathProbe)
@@ -1420,6 +1445,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.checkpointReport !== undefined) {
       obj.checkpointReport = Checkpoint.toJSON(message.checkpointReport);
+    }
+    if (message.sequence !== undefined) {
+      obj.sequence = Math.round(message.sequence);
     }
     if (message.fragment !== undefined) {
       obj.fragment = Fragment.toJSON(message.fragment);
@@ -1496,6 +1524,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     message.checkpointReport = (object.checkpointReport !== undefined && object.checkpointReport !== null)
       ? Checkpoint.fromPartial(object.checkpointReport)
       : undefined;
+    message.sequence = object.sequence ?? undefined;
     message.fragment = (object.fragment !== undefined && object.fragment !== null)
       ? Fragment.fromPartial(object.fragment)
       : undefined;
@@ -5970,7 +5999,7 @@ export const PathProbe: MessageFns<PathProbe> = {
 };
 
 function createBaseCheckpoint(): Checkpoint {
-  return { number: undefined, entries: [], progress: undefined };
+  return { number: undefined, entries: [], packets: [], progress: undefined };
 }
 
 export const Checkpoint: MessageFns<Checkpoint> = {
@@ -5983,6 +6012,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     }
     for (const v of message.entries) {
       CheckpointEntry.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.packets) {
+      IdRange.encode(v!, writer.uint32(26).fork()).join();
     }
     if (message.progress !== undefined) {
       ProgressMessage.encode(message.progress, writer.uint32(66).fork()).join();
@@ -6019,6 +6051,14 @@ export const Checkpoint: MessageFns<Checkpoint> = {
             message.entries.push(CheckpointEntry.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.packets.push(IdRange.decode(reader, reader.uint32()));
+            continue;
+          }
           case 8: {
             if (tag !== 66) {
               break;
@@ -6045,6 +6085,7 @@ export const Checkpoint: MessageFns<Checkpoint> = {
       entries: globalThis.Array.isArray(object?.entries)
         ? object.entries.map((e: any) => CheckpointEntry.fromJSON(e))
         : [],
+      packets: globalThis.Array.isArray(object?.packets) ? object.packets.map((e: any) => IdRange.fromJSON(e)) : [],
       progress: isSet(object.progress) ? ProgressMessage.fromJSON(object.progress) : undefined,
     };
   },
@@ -6056,6 +6097,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     }
     if (message.entries?.length) {
       obj.entries = message.entries.map((e) => CheckpointEntry.toJSON(e));
+    }
+    if (message.packets?.length) {
+      obj.packets = message.packets.map((e) => IdRange.toJSON(e));
     }
     if (message.progress !== undefined) {
       obj.progress = ProgressMessage.toJSON(message.progress);
@@ -6070,6 +6114,7 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     const message = createBaseCheckpoint();
     message.number = (object.number !== undefined && object.number !== null) ? BigInt(object.number) : undefined;
     message.entries = object.entries?.map((e) => CheckpointEntry.fromPartial(e)) || [];
+    message.packets = object.packets?.map((e) => IdRange.fromPartial(e)) || [];
     message.progress = (object.progress !== undefined && object.progress !== null)
       ? ProgressMessage.fromPartial(object.progress)
       : undefined;

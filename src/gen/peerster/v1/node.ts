@@ -12011,6 +12011,7 @@ export const NodeServiceDefinition = {
      *
      * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
      * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+     * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
      * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
      * the call waits for that route until its deadline.
      *
@@ -12032,7 +12033,7 @@ export const NodeServiceDefinition = {
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
      * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
      *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-     *   `backlogCount`, `retryAfterSeconds`.
+     *   `backlogCount` or `destination`, and `retryAfterSeconds`.
      * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
      *   when the stop began, the error has the metadata `replicaCount` and `id`.
      * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
@@ -12566,6 +12567,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
    * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+   * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
    * the call waits for that route until its deadline.
    *
@@ -12587,7 +12589,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
    *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-   *   `backlogCount`, `retryAfterSeconds`.
+   *   `backlogCount` or `destination`, and `retryAfterSeconds`.
    * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
    *   when the stop began, the error has the metadata `replicaCount` and `id`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
@@ -13001,6 +13003,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
    * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+   * While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
    * the call waits for that route until its deadline.
    *
@@ -13022,7 +13025,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
    *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-   *   `backlogCount`, `retryAfterSeconds`.
+   *   `backlogCount` or `destination`, and `retryAfterSeconds`.
    * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
    *   when the stop began, the error has the metadata `replicaCount` and `id`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer

@@ -1,0 +1,194 @@
+// The packets of a link that are not rumors: one bounded queue per kind, and the numbered packets in flight.
+//
+// A packet gets its number when it first enters the link's congestion window. Every checkpoint asks about all numbers in
+// flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the same
+// number. The neighbor processes packets as they arrive, so a loss delays no other packet.
+//
+// A sequence starts at a random number, so that the neighbor does not confuse it with a sequence from before a restart.
+//
+// Invariant: the numbers in `numbered` span less than `SEQUENCE_WINDOW`.
+
+import type { CongestionController, RoundTripTime } from '../../peers/congestion.js';
+import { ReceivedPackets, SEQUENCE_WINDOW } from '../../peers/received-packets.js';
+import type { Peer, QueuedPacket } from '../../protocol/context.js';
+import { LIMITS } from '../../protocol/limits.js';
+import { type BulkPacket, type IdRange, sequenceOf, withSequence } from '../../protocol/packet.js';
+import type { SecureRandom } from '../../protocol/random.js';
+import type { NodeComponents } from '../components.js';
+
+/** Minimum size that a packet counts as in the limits of the queues, which thus also bound the number of packets. */
+const MIN_QUEUED_BYTES = 1_024;
+/** Number of losses after which the link gives up on a packet, because the path does not seem to carry it. */
+const MAX_LOSSES = 10;
+/** Upper bound of a sequence's first number. The other half of the 32-bit range is left for the following numbers. */
+const MAX_FIRST_NUMBER = 2 ** 31;
+const MAX_NUMBER = 2 ** 32 - 2;
+
+/** The state that the sequences of all links of a node share. */
+export interface SequencePool {
+  readonly random: SecureRandom;
+  queuedBytes: number;
+}
+
+interface Queue {
+  /** The packets to send, starting with the lost ones. */
+  readonly unsent: Entry[];
+  /** Size of the packets that are unsent or in flight. */
+  bytes: number;
+}
+
+class Entry implements QueuedPacket {
+  /** The sequence number, or 0 before the first transmission. */
+  number = 0;
+  /** Time of the transmission that is in flight, if any. */
+  sentAt: number | undefined;
+  losses = 0;
+  /** The final value of `activeAt`, which is set when the packet leaves the link. */
+  endedAt: number | undefined;
+
+  constructor(
+    private readonly sequence: PacketSequence,
+    readonly queue: Queue,
+    readonly packet: BulkPacket,
+    readonly bytes: number,
+  ) {}
+
+  get isPending(): boolean {
+    return this.endedAt === undefined;
+  }
+
+  get activeAt(): number {
+    return this.endedAt ?? this.sequence.reportedAt;
+  }
+}
+
+/** The numbered packets of one link, which decides when to call `sendNext`. Times are monotonic milliseconds. */
+export class PacketSequence {
+  /** Time of the neighbor's last report. */
+  reportedAt = Number.NEGATIVE_INFINITY;
+  private readonly queues = new Map<BulkPacket['kind'], Queue>();
+  /** The packets that are in flight or lost, in ascending order of their numbers. */
+  private readonly numbered = new Set<Entry>();
+  private nextNumber: number;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly peer: Peer,
+    private readonly rtt: RoundTripTime,
+    private readonly congestion: CongestionController,
+    private readonly pool: SequencePool,
+  ) {
+    this.nextNumber = 1 + pool.random.below(MAX_FIRST_NUMBER);
+  }
+
+  get isIdle(): boolean {
+    return this.queues.size === 0;
+  }
+
+  /** Returns whether packets of a kind are waiting for the window. */
+  hasUnsent(kind: BulkPacket['kind']): boolean {
+    return (this.queues.get(kind)?.unsent.length ?? 0) > 0;
+  }
+
+  /** The numbers that a checkpoint must ask about, if any. */
+  get unresolved(): IdRange | undefined {
+    const [oldest] = this.numbered;
+    return oldest && { from: oldest.number, to: this.nextNumber };
+  }
+
+  /** Queues a packet of `bytes` bytes, or returns undefined if there is no room. */
+  add(packet: BulkPacket, bytes: number): QueuedPacket | undefined {
+    const { outbox } = this.parts.context;
+    const queue = this.queues.get(packet.kind) ?? { unsent: [], bytes: 0 };
+    if (queue.bytes + bytes > LIMITS.linkQueueBytes) return void outbox.onLimit?.('linkQueueBytes');
+    if (queue.bytes > 0 && this.pool.queuedBytes + bytes > LIMITS.totalLinkQueueBytes)
+      return void outbox.onLimit?.('totalLinkQueueBytes');
+    const entry = new Entry(this, queue, packet, bytes);
+    this.queues.set(packet.kind, queue);
+    queue.unsent.push(entry);
+    this.charge(entry, 1);
+    return entry;
+  }
+
+  /** Sends the next packet of a kind, and returns its size. Returns 0 if there is no packet or no free number. */
+  sendNext(kind: BulkPacket['kind']): number {
+    const entry = this.queues.get(kind)?.unsent[0];
+    if (entry === undefined || (entry.number === 0 && !this.assignNumber(entry))) return 0;
+    entry.queue.unsent.shift();
+    entry.sentAt = this.parts.context.now;
+    this.congestion.onSent(entry.bytes, entry.sentAt);
+    this.parts.sendDirectly(withSequence(entry.packet, entry.number), this.peer);
+    return entry.bytes;
+  }
+
+  private assignNumber(entry: Entry): boolean {
+    const [oldest] = this.numbered;
+    if (oldest === undefined && this.nextNumber > MAX_NUMBER) this.nextNumber = 1;
+    if (oldest !== undefined && this.nextNumber > Math.min(MAX_NUMBER, oldest.number + SEQUENCE_WINDOW - 1))
+      return false;
+    entry.number = this.nextNumber++;
+    this.numbered.add(entry);
+    return true;
+  }
+
+  /**
+   * Applies the report for a checkpoint that was sent at `askedAt`.
+   *
+   * @returns The time from which another checkpoint can prove the loss of a missing packet, if any.
+   */
+  onReport(received: readonly IdRange[], askedAt: number): number | undefined {
+    let askAt: number | undefined;
+    let index = 0;
+    this.reportedAt = this.parts.context.now;
+    for (const entry of this.numbered) {
+      const { number, sentAt = Number.POSITIVE_INFINITY } = entry;
+      while (index < received.length && (received[index] as IdRange).to <= number) index++;
+      // The checkpoint may have overtaken a packet that was sent just before it.
+      const provableAt = sentAt + this.rtt.reorderingWindow;
+      if (index < received.length && (received[index] as IdRange).from <= number) this.onReceived(entry);
+      else if (askedAt >= provableAt) this.onLost(entry, sentAt);
+      else if (askedAt >= sentAt) askAt = Math.min(askAt ?? provableAt, provableAt);
+    }
+    return askAt;
+  }
+
+  /** Drops all packets, because the link is discarding its window. */
+  close(): void {
+    const unsent = [...this.queues.values()].flatMap((queue) => queue.unsent);
+    for (const entry of new Set([...this.numbered, ...unsent])) this.end(entry);
+  }
+
+  private onReceived(entry: Entry): void {
+    const { queue, sentAt, bytes } = entry;
+    if (sentAt === undefined) queue.unsent.splice(queue.unsent.indexOf(entry), 1);
+    else this.congestion.onAcknowledged(bytes, sentAt, this.reportedAt);
+    this.end(entry);
+  }
+
+  private onLost(entry: Entry, sentAt: number): void {
+    this.congestion.onLost(entry.bytes, sentAt, this.reportedAt);
+    entry.sentAt = undefined;
+    if (++entry.losses < MAX_LOSSES) entry.queue.unsent.unshift(entry);
+    else this.end(entry);
+  }
+
+  private end(entry: Entry): void {
+    entry.endedAt = this.reportedAt;
+    this.numbered.delete(entry);
+    this.charge(entry, -1);
+    if (entry.queue.bytes === 0) this.queues.delete(entry.packet.kind);
+  }
+
+  private charge({ queue, bytes }: Entry, sign: 1 | -1): void {
+    const change = sign * Math.max(bytes, MIN_QUEUED_BYTES);
+    queue.bytes += change;
+    this.pool.queuedBytes += change;
+  }
+}
+
+/** Records a received packet's number for the next report. Returns false if the packet has arrived before. */
+export function acceptNumbered(parts: NodeComponents, packet: BulkPacket, from: Peer): boolean {
+  const sequence = sequenceOf(packet);
+  const neighbor = sequence === 0 ? undefined : parts.peers.find(from);
+  return neighbor === undefined || (neighbor.received ??= new ReceivedPackets()).add(sequence);
+}

@@ -1,0 +1,174 @@
+// Sends bursts of private messages and files across relays and slow links.
+
+import { describe, expect, test } from 'vitest';
+import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
+import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
+
+const LINE = ['01', '12', '23'];
+
+/** A network of nodes n0, n1, ... with links of 10 Mbit/s. A link is written as the two digits of its nodes. */
+class Network extends MemoryNetwork {
+  readonly nodes: MemoryNode[] = [];
+  /** The steps of route repair at all nodes. */
+  readonly repairs: string[] = [];
+  private readonly throttles = new Map<number, LinkRule>();
+
+  constructor(
+    private readonly links: readonly string[],
+    private readonly courseNode?: number,
+  ) {
+    super(1, { delay: { min: 5, max: 5 } });
+    for (const digit of new Set(links.join(''))) this.start(Number(digit));
+    this.run(3_000);
+    for (const node of this.nodes) node.command((core) => core.issueRoute());
+    this.run(20_000);
+    const fast = bandwidth(1_250_000, 65_536);
+    this.rules.add((from, to, bytes, now) => (this.throttles.get(to) ?? fast)(from, to, bytes, now));
+  }
+
+  start(index: number, start = 0): void {
+    const peers = this.links
+      .filter((link) => link.includes(`${index}`))
+      .map((link) => Number(link.replace(`${index}`, '')));
+    const node = this.spawn({
+      name: `n${index}`,
+      index,
+      peers,
+      start,
+      settings: { extensions: index !== this.courseNode },
+    });
+    node.onEvent = (event) => void (event.kind === 'route-repair' && this.repairs.push(event.step));
+    this.nodes[index] = node;
+  }
+
+  at(index: number): MemoryNode {
+    return this.nodes[index] as MemoryNode;
+  }
+
+  throttleInto(node: number, bytesPerSecond: number): void {
+    this.throttles.set(node, bandwidth(bytesPerSecond, 65_536));
+  }
+
+  /** Sends private messages as fast as the sender accepts them. */
+  burst(from: number, to: number, count: number, bytes = 1_000): void {
+    const sender = this.at(from);
+    for (let number = 0; number < count; number++) {
+      this.runUntil(() => sender.node.services.hasRoomFor(`n${to}`), 60_000);
+      sender.command(({ services }) =>
+        services.sendPrivate(`${from} ${this.now} ${number} `.padEnd(bytes, 'x'), `n${to}`),
+      );
+    }
+  }
+
+  expectExactlyOnce(node: number, count: number, withinMs: number): void {
+    this.run(withinMs);
+    const texts = this.at(node).texts();
+    expect([texts.length, new Set(texts).size]).toEqual([count, count]);
+  }
+
+  countSent(node: number): number {
+    return this.at(node).counters.byKind.private.packetsOut;
+  }
+}
+
+describe('bursts of private messages', () => {
+  test('a burst crosses three hops with a slow last link without an end-to-end retry', () => {
+    const network = new Network(LINE);
+    network.throttleInto(3, 20_000);
+    network.burst(0, 3, 500);
+    network.expectExactlyOnce(3, 500, 16_000);
+    expect(network.repairs).toEqual([]);
+    expect(network.countSent(2)).toBe(500);
+  });
+
+  test("a message that waits behind another sender's burst is sent once", () => {
+    const network = new Network([...LINE, '14']);
+    network.throttleInto(3, 20_000);
+    network.burst(0, 3, 250);
+    network.run(1_000);
+    network.burst(4, 3, 1);
+    network.expectExactlyOnce(3, 251, 15_000);
+    expect([network.countSent(4), network.repairs]).toEqual([1, []]);
+  });
+
+  test('a slow destination makes its sender fail, and delays no other destination', () => {
+    const network = new Network([...LINE, '24']);
+    network.throttleInto(3, 20_000);
+    network.burst(0, 3, 270);
+    expect(() => network.at(0).command(({ services }) => services.sendPrivate('x', 'n3'))).toThrow(
+      expect.objectContaining({ code: 'BACKLOG_FULL' }),
+    );
+    network.burst(0, 4, 10);
+    network.expectExactlyOnce(4, 10, 100);
+  });
+
+  test('a relay with a full queue refuses messages, which their senders send later', () => {
+    const senders = [2, 3, 4, 5, 6, 7, 8];
+    const network = new Network(['01', ...senders.map((sender) => `1${sender}`)]);
+    network.throttleInto(0, 125_000);
+    for (const sender of senders) network.burst(sender, 0, 55, 8_000);
+    network.expectExactlyOnce(0, 55 * senders.length, 40_000);
+    expect(network.at(1).counters.drops.busy).toBeGreaterThan(0);
+    expect(network.repairs).toEqual([]);
+  });
+
+  test('each link repairs its own losses', () => {
+    const network = new Network(LINE);
+    network.conditions = { ...network.conditions, loss: 0.1, duplication: 0.05 };
+    network.burst(0, 3, 300);
+    network.expectExactlyOnce(3, 300, 10_000);
+  });
+
+  test.each([1, 2])('a burst survives the restart of relay %i', (relay) => {
+    const network = new Network(LINE);
+    network.throttleInto(3, 100_000);
+    network.burst(0, 3, 300);
+    network.at(relay).stop();
+    network.run(200);
+    network.start(relay, 1);
+    network.expectExactlyOnce(3, 300, 15_000);
+  });
+
+  test('a burst takes another path when a relay crashes with a full queue', () => {
+    const network = new Network([...LINE, '14', '43']);
+    network.throttleInto(3, 100_000);
+    network.burst(0, 3, 300);
+    network.at(network.countSent(2) > 0 ? 2 : 4).stop();
+    network.expectExactlyOnce(3, 300, 10_000);
+  });
+
+  test('a neighbor accepts the messages of a sender that has restarted', () => {
+    const network = new Network(['01']);
+    network.burst(0, 1, 20);
+    network.run(100);
+    network.at(0).stop();
+    network.start(0, 1);
+    network.runUntil(() => network.at(0).node.services.router.hasRoute('n1'), 5_000);
+    network.burst(0, 1, 20);
+    network.expectExactlyOnce(1, 40, 500);
+  });
+
+  test('messages cross a course relay, which sees no checkpoints, and then a slow last link', () => {
+    const network = new Network(LINE, 1);
+    network.throttleInto(3, 20_000);
+    for (let round = 0; round < 6; round++) {
+      network.burst(0, 3, 50);
+      network.run(100);
+    }
+    network.expectExactlyOnce(3, 300, 20_000);
+    expect(network.at(1).counters.byKind.checkpoint.packetsIn).toBe(0);
+    expect(network.countSent(2)).toBe(300);
+  });
+
+  test('a link stops sending a message that its path cannot carry', () => {
+    const network = new Network(['01']);
+    network.rules.add((_from, _to, bytes) => (bytes > 500 ? DROP : PASS));
+    network.burst(0, 1, 1);
+    network.run(20_000);
+    expect(network.repairs.at(-1)).toBe('undelivered');
+    const sent = network.countSent(0);
+    network.run(20_000);
+    expect(network.countSent(0)).toBe(sent);
+  });
+});
