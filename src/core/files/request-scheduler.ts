@@ -362,6 +362,9 @@ class Source {
     if (index < 0) return NO_REQUESTS;
     if (request.attempts === 1) this.addRttSample(now - request.sentAt);
     this.inflight.splice(index, 1);
+    // The later replies are queued behind this one, so their timeouts start again (RFC 6298, section 5.3).
+    const dueAt = now + this.timeout(1);
+    for (const later of this.inflight.slice(index)) later.dueAt = Math.max(later.dueAt, dueAt);
     this.repliesSinceLoss++;
     this.growWindow();
     if (index === 0) return NO_REQUESTS;

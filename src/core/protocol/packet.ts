@@ -666,6 +666,19 @@ export function dataReply(
   return { kind: 'dataReply', origin, destination, hopLimit, hashValue, data, more };
 }
 
+/** Returns an equal reply that is safe to keep. Block data otherwise shares memory with a datagram or a read buffer. */
+export function detachBlocks(reply: DataReply): DataReply {
+  const more = reply.more.map(({ hashValue, data }) => ({ hashValue, data: new Uint8Array(data) }));
+  return { ...reply, data: new Uint8Array(reply.data), more };
+}
+
+/** Returns one reply per block, up to the protocol's limit. Only the first reply asks for an acknowledgment. */
+export function splitReply(reply: DataReply): DataReply[] {
+  const first = { ...reply, more: NO_BLOCKS };
+  const route = reply.route && { route: { ackId: 0, path: reply.route.path } };
+  return [first, ...reply.more.slice(0, LIMITS.blocksPerReply - 1).map((block) => ({ ...first, ...block, ...route }))];
+}
+
 export function searchRequest(origin: string, budget: number, keywords: readonly string[]): SearchRequest {
   return { kind: 'searchRequest', origin, budget, keywords };
 }

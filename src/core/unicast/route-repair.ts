@@ -39,6 +39,7 @@ import { LIMITS } from '../protocol/limits.js';
 import type { MemberState } from '../protocol/member.js';
 import {
   Capability,
+  detachBlocks,
   type PrivateMessage,
   type RouteAck,
   RouteOutcome,
@@ -439,10 +440,7 @@ export class RouteRepair implements PacketRouter, Timer {
   /** Returns a version of the packet that is safe to keep and to send more than once. */
   private retainable(packet: UnicastPacket): UnicastPacket {
     if (packet.kind === 'private' && packet.id === 0) return { ...packet, id: this.newId() };
-    if (packet.kind !== 'dataReply') return packet;
-    // Block data shares memory with a datagram or a read buffer.
-    const more = packet.more.map(({ hashValue, data }) => ({ hashValue, data: new Uint8Array(data) }));
-    return { ...packet, data: new Uint8Array(packet.data), more };
+    return packet.kind === 'dataReply' ? detachBlocks(packet) : packet;
   }
 
   private release(held: HeldPacket): void {

@@ -12,6 +12,7 @@ import {
   dataRequest,
   privateMessage,
   searchReply,
+  splitReply,
   type UnicastPacket,
 } from '../protocol/packet.js';
 
@@ -64,10 +65,7 @@ export class Router {
         this.send(dataRequest(origin, destination, hopLimit, each), nextHop);
       return result;
     }
-    const result = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data), nextHop);
-    for (const block of packet.more.slice(0, LIMITS.blocksPerReply - 1))
-      this.send(dataReply(origin, destination, hopLimit, block.hashValue, block.data), nextHop);
-    return result;
+    return splitReply(packet).map((part) => this.send(part, nextHop))[0] as SendResult;
   }
 
   /**

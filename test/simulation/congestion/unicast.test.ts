@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { isEqual, seededBytes } from '../../support/bytes.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
 
 const LINE = ['01', '12', '23'];
@@ -170,5 +171,49 @@ describe('bursts of private messages', () => {
     const sent = network.countSent(0);
     network.run(20_000);
     expect(network.countSent(0)).toBe(sent);
+  });
+});
+
+describe('downloads', () => {
+  const FILE = seededBytes(2_000_000, 1);
+
+  /** Starts a download from n0 to n3. Returns a function that waits for the file. */
+  function startDownload(network: Network): (withinMs: number) => void {
+    const metahash = network.at(0).share('file', FILE);
+    const download = network.at(3).command(({ files }) => files.download(metahash, 'file', ['n0']));
+    return (withinMs) => {
+      network.runUntil(() => download.hasEnded, withinMs);
+      expect(isEqual(network.at(3).disk?.results.get('file'), FILE)).toBe(true);
+    };
+  }
+
+  test.each([
+    { relay: 'Peerster', courseNode: undefined },
+    { relay: 'course', courseNode: 1 },
+  ])('a download through a $relay relay fills a slow last link without flooding it', ({ courseNode }) => {
+    const network = new Network(LINE, courseNode);
+    network.throttleInto(3, 125_000);
+    startDownload(network)(21_000);
+    const { data_reply: replies, fragment } = network.at(2).counters.byKind;
+    expect(replies.bytesOut + fragment.bytesOut).toBeLessThan(1.15 * FILE.length);
+  });
+
+  test('a private message does not wait behind the blocks in the queue of a relay', () => {
+    const network = new Network(LINE);
+    network.throttleInto(3, 125_000);
+    startDownload(network);
+    network.run(10_000);
+    network.burst(0, 3, 1);
+    network.expectExactlyOnce(3, 1, 600);
+  });
+
+  test('a download survives the restart of a relay with a full queue', () => {
+    const network = new Network(LINE);
+    network.throttleInto(3, 125_000);
+    const finish = startDownload(network);
+    network.run(3_000);
+    network.at(2).stop();
+    network.start(2, 1);
+    finish(25_000);
   });
 });

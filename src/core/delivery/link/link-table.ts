@@ -67,9 +67,7 @@ export class LinkTable implements LinkHost, Timer {
   /** See `PacketQueues.enqueue`. A course node or an unvalidated address gets the packet at once, without a number. */
   enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined {
     const { context, peers } = this.parts;
-    const isData = packet.kind === 'dataRequest' || packet.kind === 'dataReply';
-    const link =
-      !isData && peers.hasCapability(to, Capability.streams) && peers.isValidated(to) ? this.open(to) : undefined;
+    const link = peers.hasCapability(to, Capability.streams) && peers.isValidated(to) ? this.open(to) : undefined;
     const bytes = link === undefined ? 0 : context.outbox.sizeOf(packet) + MAX_SEQUENCE_BYTES;
     if (!(link instanceof PeersterLink) || bytes > LIMITS.datagramBytes) return sendUnqueued(context, packet, to);
     this.pool ??= { random: context.secureRandom('sequences'), queuedBytes: 0 };

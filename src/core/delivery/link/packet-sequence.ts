@@ -8,11 +8,20 @@
 //
 // Invariant: the numbers in `numbered` span less than `SEQUENCE_WINDOW`.
 
+import { bytesEqual } from '../../hashing/hash.js';
 import type { CongestionController, RoundTripTime } from '../../peers/congestion.js';
 import { ReceivedPackets, SEQUENCE_WINDOW } from '../../peers/received-packets.js';
 import type { Peer, QueuedPacket } from '../../protocol/context.js';
 import { LIMITS } from '../../protocol/limits.js';
-import { type BulkPacket, type IdRange, sequenceOf, withSequence } from '../../protocol/packet.js';
+import {
+  type BulkPacket,
+  type DataBlock,
+  type DataReply,
+  detachBlocks,
+  type IdRange,
+  sequenceOf,
+  withSequence,
+} from '../../protocol/packet.js';
 import type { SecureRandom } from '../../protocol/random.js';
 import type { NodeComponents } from '../components.js';
 
@@ -49,9 +58,20 @@ class Entry implements QueuedPacket {
   constructor(
     private readonly sequence: PacketSequence,
     readonly queue: Queue,
-    readonly packet: BulkPacket,
+    public packet: BulkPacket,
     readonly bytes: number,
   ) {}
+
+  /** A reply with several blocks is too large for a lossy path. Its download asks for the blocks again, one by one. */
+  get isRepeatable(): boolean {
+    return this.packet.kind !== 'dataReply' || this.packet.more.length === 0;
+  }
+
+  /** Copies the blocks of a reply that may be sent after this step. */
+  retain(): void {
+    if (this.packet.kind === 'dataReply' && (this.number === 0 || this.isRepeatable))
+      this.packet = detachBlocks(this.packet);
+  }
 
   get isPending(): boolean {
     return this.endedAt === undefined;
@@ -97,9 +117,11 @@ export class PacketSequence {
   }
 
   /** Queues a packet of `bytes` bytes, or returns undefined if there is no room. */
-  add(packet: BulkPacket, bytes: number): QueuedPacket | undefined {
+  add(packet: BulkPacket, bytes: number): Entry | undefined {
     const { outbox } = this.parts.context;
     const queue = this.queues.get(packet.kind) ?? { unsent: [], bytes: 0 };
+    const earlier = packet.kind === 'dataReply' && this.findReply(packet, queue);
+    if (earlier) return earlier;
     if (queue.bytes + bytes > LIMITS.linkQueueBytes) return void outbox.onLimit?.('linkQueueBytes');
     if (queue.bytes > 0 && this.pool.queuedBytes + bytes > LIMITS.totalLinkQueueBytes)
       return void outbox.onLimit?.('totalLinkQueueBytes');
@@ -108,6 +130,18 @@ export class PacketSequence {
     queue.unsent.push(entry);
     this.charge(entry, 1);
     return entry;
+  }
+
+  /** Returns a pending reply that contains the block of `reply`. A download also repeats requests that are only slow. */
+  private findReply({ destination, hashValue, more, route }: DataReply, { unsent }: Queue): Entry | undefined {
+    if (more.length > 0 || route?.ackId) return undefined;
+    const isSame = (block: DataBlock): boolean => bytesEqual(block.hashValue, hashValue);
+    return [...this.numbered, ...unsent].find(
+      ({ packet }) =>
+        packet.kind === 'dataReply' &&
+        packet.destination === destination &&
+        (isSame(packet) || packet.more.some(isSame)),
+    );
   }
 
   /** Sends the next packet of a kind, and returns its size. Returns 0 if there is no packet or no free number. */
@@ -168,7 +202,7 @@ export class PacketSequence {
   private onLost(entry: Entry, sentAt: number): void {
     this.congestion.onLost(entry.bytes, sentAt, this.reportedAt);
     entry.sentAt = undefined;
-    if (++entry.losses < MAX_LOSSES) entry.queue.unsent.unshift(entry);
+    if (++entry.losses < MAX_LOSSES && entry.isRepeatable) entry.queue.unsent.unshift(entry);
     else this.end(entry);
   }
 

@@ -28,6 +28,7 @@ import {
   MAX_CHECKPOINT_RANGES,
   type Rumor,
   type Status,
+  splitReply,
   type Want,
 } from '../../protocol/packet.js';
 import { lastOf, type RumorRun } from '../../protocol/rumor-run.js';
@@ -78,7 +79,7 @@ const MAX_UNVALIDATED_GAPS = 64;
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
 /** The kinds of traffic that take turns in the window. */
-const TURNS = ['rumors', 'private', 'searchReply'] as const;
+const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply'] as const;
 
 interface UnansweredCheckpoint {
   readonly number: number;
@@ -280,8 +281,11 @@ export class PeersterLink extends Link implements Timer {
   enqueue(packet: BulkPacket, bytes: number, pool: SequencePool): QueuedPacket | undefined {
     this.activate();
     this.packets ??= new PacketSequence(this.parts, this.peer, this.rtt, this.congestion, pool);
+    if (packet.kind === 'dataReply' && packet.more.length > 0 && bytes > this.congestion.window)
+      return splitReply(packet).map((part) => this.enqueue(part, this.parts.context.outbox.sizeOf(part), pool))[0];
     const queued = this.packets.add(packet, bytes);
     if (!this.isBacklogged) this.sendPackets(packet.kind);
+    queued?.retain();
     return queued;
   }
 
