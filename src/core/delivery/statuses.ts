@@ -91,15 +91,18 @@ export function historyRequest(origin: string, id: number): HistoryRange {
   return { origin, firstId: id, nextId: id, publishedAt: undefined };
 }
 
-/** Sends ranges in as many packets as necessary. */
+/** Sends ranges in as many packets as necessary. Answers use the link's window. */
 export function sendHistory(
-  { context, vector }: NodeComponents,
+  { context, queues, vector }: NodeComponents,
   kind: HistoryMessage['kind'],
   ranges: readonly HistoryRange[],
   to: Peer,
 ): void {
-  for (let at = 0; at < ranges.length; at += MAX_HISTORY_RANGES)
-    context.outbox.send(historyPacket(kind, ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities), to);
+  for (let at = 0; at < ranges.length; at += MAX_HISTORY_RANGES) {
+    const packet = historyPacket(kind, ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities);
+    if (kind === 'offer' || kind === 'start') queues.enqueue(packet, to);
+    else context.outbox.send(packet, to);
+  }
 }
 
 /**

@@ -236,10 +236,10 @@ export class History implements Timer {
   // Origins that one of two neighbors has removed (T10).
 
   private onScan(after: string, from: Peer): void {
-    const { context, peers, rumors, vector } = this.parts;
+    const { peers, queues, rumors, vector } = this.parts;
     if (peers.isUnvalidated(from)) return;
     const ranges = rumors.listTombstones(after, MAX_HISTORY_RANGES);
-    context.outbox.send(historyPacket('tombstones', ranges, vector.capabilities, after), from);
+    queues.enqueue(historyPacket('tombstones', ranges, vector.capabilities, after), from);
   }
 
   /** Treats a neighbor's tombstones as offers. Returns whether there is room for the waits of another page. */

@@ -187,6 +187,8 @@ type StatusPurpose =
   /** Acknowledges an origin's route rumor. Only nodes of the reference dialect send it. */
   | { readonly kind: 'routeRumorAck'; readonly origin: string };
 
+type HistoryPacket = Extract<StatusExtension, { kind: 'history' }>;
+
 export type StatusContent = Status | StatusExtension;
 
 /** The sender's name, added to a packet that is sent anyway. Sent only to peers that announced `Capability.routes`. */
@@ -290,11 +292,13 @@ export interface CheckpointEntry {
 }
 
 /** A packet that a link can number, send within its window and retransmit. */
-export type BulkPacket = UnicastPacket;
+export type BulkPacket = UnicastPacket | HistoryPacket;
 
 export function isBulkPacket(packet: { readonly kind: string }): packet is BulkPacket {
   const { kind } = packet;
-  return kind === 'private' || kind === 'dataRequest' || kind === 'dataReply' || kind === 'searchReply';
+  return (
+    kind === 'private' || kind === 'dataRequest' || kind === 'dataReply' || kind === 'searchReply' || kind === 'history'
+  );
 }
 
 /** Returns a copy of a packet with its number in the sequence of one link. */
@@ -613,7 +617,7 @@ export function historyPacket(
   capabilities: number,
   after = '',
   age = 0,
-): StatusContent {
+): HistoryPacket {
   return { kind: 'history', history: { kind, ranges, after, age }, status: status([], LISTED_ORIGINS, capabilities) };
 }
 

@@ -62,9 +62,12 @@ class Entry implements QueuedPacket {
     readonly bytes: number,
   ) {}
 
-  /** A reply with several blocks is too large for a lossy path. Its download asks for the blocks again, one by one. */
+  /**
+   * Whether the link sends the packet again after a loss. A reply with several blocks is too large for a lossy path, and
+   * an answer about history would be out of date. Their requesters ask again.
+   */
   get isRepeatable(): boolean {
-    return this.packet.kind !== 'dataReply' || this.packet.more.length === 0;
+    return this.packet.kind === 'dataReply' ? this.packet.more.length === 0 : this.packet.kind !== 'history';
   }
 
   /** Copies the blocks of a reply that may be sent after this step. */

@@ -361,6 +361,8 @@ export class PeersterLink extends Link implements Timer {
   /** Gives one turn to the next kind of traffic that has something to send. Returns false if there is none. */
   private sendNext(loading: Set<Cursor | RumorRequest>): boolean {
     if (this.packets?.isIdle !== false) return this.sendRumors(loading);
+    // An answer about history must precede the rumors that it announces.
+    if (this.sendPackets('history')) return true;
     return TURNS.some(() => {
       const kind = TURNS[this.turn] as (typeof TURNS)[number];
       this.turn = (this.turn + 1) % TURNS.length;
