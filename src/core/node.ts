@@ -11,7 +11,7 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 
-import { acceptNumbered } from './delivery/link/packet-sequence.js';
+import { acceptNumbered, acceptRecords, isRecordReport } from './delivery/link/packet-sequence.js';
 import type { ProgressTracker } from './delivery/progress-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
@@ -36,8 +36,10 @@ import type { Context, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason } from './protocol/events.js';
 import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
+import type { MemberUpdate } from './protocol/member.js';
 import {
   Capability,
+  type Checkpoint,
   isBulkPacket,
   isHistorySearch,
   isRumor,
@@ -156,7 +158,8 @@ export class Node {
     const { broadcast, membership, parts } = this;
     // The packets of membership must not make their sender a peer.
     if (isLinkPacket(packet)) return membership ? membership.overlay.receive(packet, from) : this.decline(packet, from);
-    if (packet.kind === 'members') return membership ? membership.onUpdate(packet, from) : 'wrong-mode';
+    if (packet.kind === 'members') return this.receiveRecords(packet, from);
+    if (packet.kind === 'checkpointReport' && isRecordReport(packet)) return this.receiveRecordReport(packet, from);
     if (membership !== undefined && isHistorySearch(packet) && !parts.peers.has(from))
       return broadcast.history.receiveUnlinked(packet.history, from);
     if (membership?.overlay.isStray(from) === true) return 'unsolicited';
@@ -183,8 +186,9 @@ export class Node {
       case 'tree':
         return broadcast.receiveTreeStatus(packet, from);
       case 'checkpoint':
-      case 'checkpointReport':
         return broadcast.receiveCheckpoint(packet, from);
+      case 'checkpointReport':
+        return broadcast.receiveCheckpoint(packet, from) ?? membership?.onReport(from);
       case 'strategyMessage':
         return broadcast.dissemination?.onStrategyMessage?.(packet, from) || packet.greeting ? undefined : 'wrong-mode';
       case 'simple':
@@ -202,6 +206,17 @@ export class Node {
       case 'routeAck':
         return this.settings.extensions ? this.receiveRouteControl(packet, from) : 'unknown-kind';
     }
+  }
+
+  private receiveRecords(packet: MemberUpdate, from: Peer): DropReason | void {
+    if (this.membership === undefined) return 'wrong-mode';
+    if (this.parts.peers.isLinked(from) && acceptRecords(this.parts, packet, from))
+      this.membership.onUpdate(packet, from);
+  }
+
+  private receiveRecordReport(report: Checkpoint, from: Peer): void {
+    this.broadcast.dissemination?.delivery.onCheckpointReport(report, from);
+    this.membership?.onReport(from);
   }
 
   private receiveRun(run: RumorRun, from: Peer): DropReason | void {

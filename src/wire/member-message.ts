@@ -1,4 +1,4 @@
-// Reads and writes the MemberUpdate message, which carries member records, summaries and acknowledgments.
+// Reads and writes the MemberUpdate message, which carries member records and summaries.
 //
 // Every node receives and sends each record several times. Recently decoded records are therefore interned, and each
 // record is encoded only once. Interning also lets the nodes of an emulated cluster share one object per record.
@@ -16,12 +16,10 @@ import {
   writeVarint,
 } from './protobuf.js';
 
-const ID = 0x08;
-const ACK = 0x10;
 const RECORDS = 0x1a;
 const SUMMARY = 0x22;
 const UNPACKED_SUMMARY = 0x20;
-const KNOWN = 0b1_1110;
+const KNOWN = 0b1_1000;
 
 const EPOCH = 0x0a;
 const SEQUENCE = 0x10;
@@ -57,13 +55,9 @@ const encoded = new WeakMap<MemberRecord, Uint8Array>();
 export function readMemberUpdate(reader: ProtobufReader): MemberUpdate {
   const records: MemberRecord[] = [];
   const summary: number[] = [];
-  let id = 0;
-  let ack = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
-    if (tag === ID) id = reader.uint32();
-    else if (tag === ACK) ack = reader.uint32();
-    else if (tag === UNPACKED_SUMMARY) summary.push(reader.uint32());
+    if (tag === UNPACKED_SUMMARY) summary.push(reader.uint32());
     else if (tag === RECORDS || tag === SUMMARY) {
       const outer = reader.enter();
       if (tag === RECORDS) records.push(readInternedRecord(reader));
@@ -71,7 +65,7 @@ export function readMemberUpdate(reader: ProtobufReader): MemberUpdate {
       reader.leave(outer);
     } else reader.skip(tag, KNOWN);
   }
-  return { kind: 'members', id, ack, records, summary };
+  return { kind: 'members', records, summary };
 }
 
 function readInternedRecord(reader: ProtobufReader): MemberRecord {
@@ -148,13 +142,8 @@ function splitEpochs(bytes: Uint8Array): string[] {
 }
 
 /** Writes the fields of a MemberUpdate message and returns the end offset. */
-export function writeMemberUpdate(
-  { id, ack, records, summary }: MemberUpdate,
-  target: Uint8Array,
-  offset: number,
-): number {
-  let end = id === 0 ? offset : writeUintField(target, offset, ID, id);
-  if (ack !== 0) end = writeUintField(target, end, ACK, ack);
+export function writeMemberUpdate({ records, summary }: MemberUpdate, target: Uint8Array, offset: number): number {
+  let end = offset;
   for (const record of records) {
     const known = encoded.get(record);
     const start = end;

@@ -12,7 +12,7 @@ import {
   MIN_STAMP,
   SHORT_STAMP_RANGE,
 } from '../../src/core/protocol/link-packet.js';
-import { type MemberRecord, memberAck } from '../../src/core/protocol/member.js';
+import { type MemberRecord, memberUpdate } from '../../src/core/protocol/member.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
@@ -164,7 +164,7 @@ describe('an address probe', () => {
       choosesNeighbors: true,
       departure: undefined,
     };
-    node.receive(a, { ...memberAck(0), records: [record] }).clear();
+    node.receive(a, memberUpdate([record], [])).clear();
     return [node, (seconds) => node.wait(seconds * 1_000)];
   }
 

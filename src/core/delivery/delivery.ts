@@ -19,6 +19,7 @@ import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import type { DeliveryListener, GapFilter, Link } from './link/link.js';
 import { LinkTable } from './link/link-table.js';
+import { isRecordReport } from './link/packet-sequence.js';
 import { PeersterLink } from './link/peerster-link.js';
 import { offerHistory, offerOldest } from './statuses.js';
 import { StreamReceiver } from './stream-receiver.js';
@@ -142,7 +143,9 @@ export class Delivery {
 
   onCheckpointReport(report: Checkpoint, from: Peer): void {
     const link = this.links.find(from);
-    if (link instanceof PeersterLink) link.onReport(report);
+    if (!(link instanceof PeersterLink)) return;
+    if (isRecordReport(report)) link.onRecordReport(report);
+    else link.onReport(report);
   }
 
   /** See `StreamReceiver.onWithdrawn`. */

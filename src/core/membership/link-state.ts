@@ -1,7 +1,7 @@
 // The boundary between the two halves of membership. The overlay (overlay.ts) maintains this node's links. The member
 // table (member-table.ts) publishes them, collects the links of all other members, and decides who is alive.
 
-import type { Context } from '../protocol/context.js';
+import type { Context, PacketQueues } from '../protocol/context.js';
 import type { MemberRecord } from '../protocol/member.js';
 import type { Connections, Peer } from '../protocol/peer.js';
 import type { Settings } from '../protocol/settings.js';
@@ -9,6 +9,7 @@ import type { Settings } from '../protocol/settings.js';
 /** The environment of the membership components. */
 export interface MembershipContext extends Context {
   readonly settings: Settings;
+  readonly queues: PacketQueues;
   /** Current time, in Unix milliseconds. */
   readonly wallTime: number;
 }

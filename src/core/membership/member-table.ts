@@ -35,7 +35,7 @@
 
 import { epochOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type MemberRecord, type MemberUpdate, memberAck, type Tags } from '../protocol/member.js';
+import { type MemberRecord, type MemberUpdate, type Tags } from '../protocol/member.js';
 import type { Connections, Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { LinkedMember, LinkState, LinkStateListener, MembershipContext } from './link-state.js';
@@ -83,7 +83,6 @@ export class MemberTable implements LinkState, Timer {
   private readonly unsettled = new Set<MemberEntry>();
   /** The cached value of `reachable`. */
   private liveRecords: readonly MemberRecord[] | undefined;
-  private lastPacketId = 0;
 
   // Monotonic times, in milliseconds.
   private lastBatchAt = -NEVER;
@@ -154,11 +153,7 @@ export class MemberTable implements LinkState, Timer {
   }
 
   onLinkUp(neighbor: LinkedMember): void {
-    const sender = new RecordSender(
-      this.context,
-      neighbor,
-      () => (this.lastPacketId = (this.lastPacketId % 2 ** 28) + 1),
-    );
+    const sender = new RecordSender(this.context, neighbor);
     this.senders.set(neighbor.peer, sender);
     this.firstRefusalAt = undefined;
     if (this.senders.size > LIMITS.memberLinks) this.context.outbox.onLimit?.('memberLinks');
@@ -173,6 +168,7 @@ export class MemberTable implements LinkState, Timer {
   onNeighborHash(peer: Peer, hash: number): void {
     const sender = this.senders.get(peer);
     if (sender === undefined) return;
+    sender.resume(); // A link that has given up on its packets gets no further report.
     const { now, settings } = this.context;
     if (hash === this.hash || !sender.isIdle) sender.differsSince = undefined;
     else if (sender.differsSince === undefined) sender.differsSince = now;
@@ -240,21 +236,20 @@ export class MemberTable implements LinkState, Timer {
     this.settle(entry, this.context.now);
   }
 
-  /** Processes records, a summary or an acknowledgment. Packets from nodes without a link are ignored. */
-  receive({ id, ack, records, summary }: MemberUpdate, from: Peer): void {
+  /** Processes records or a summary. Packets from nodes without a link are ignored. */
+  receive({ records, summary }: MemberUpdate, from: Peer): void {
     const sender = this.senders.get(from);
     if (sender === undefined || this.hasLeft) return;
-    if (id !== 0) this.context.outbox.send(memberAck(id), from);
     for (const record of records) this.receiveRecord(record, sender);
-    if (summary.length > 0 && id !== sender.receivedSummaryId) {
-      sender.receivedSummary = summary;
-      sender.receivedSummaryId = id;
-      this.scheduleBatch();
-    }
-    if (ack === 0) return;
-    sender.onAcknowledged(ack);
+    if (summary.length === 0) return;
+    sender.receivedSummary = summary;
+    this.scheduleBatch();
+  }
+
+  /** Continues after a neighbor has reported which packets it has received. */
+  onReport(from: Peer): void {
+    this.senders.get(from)?.resume();
     this.finishLeaving();
-    this.arm();
   }
 
   fire(now: number): void {
@@ -262,7 +257,6 @@ export class MemberTable implements LinkState, Timer {
     this.onTimer(this.nextBatchAt);
     if (now >= this.nextBatchAt) this.runBatch(now);
     if (now >= this.nextExpiryAt) this.removeExpired(now);
-    for (const sender of this.senders.values()) sender.retransmit();
     this.finishLeaving();
     this.arm();
   }
@@ -384,8 +378,7 @@ export class MemberTable implements LinkState, Timer {
   }
 
   private arm(): void {
-    let next = Math.min(this.nextBatchAt, this.nextExpiryAt, this.leaveDeadline);
-    for (const sender of this.senders.values()) next = Math.min(next, sender.nextRetry);
+    const next = Math.min(this.nextBatchAt, this.nextExpiryAt, this.leaveDeadline);
     this.context.timers.arm(this, this.hasLeft ? NEVER : next);
   }
 

@@ -69,6 +69,11 @@ export class Membership {
     if (this.table.self.isDraining && !this.isLeaving) this.overlay.wake(); // The neighbors may be draining too.
   }
 
+  /** See `MemberTable.onReport`. */
+  onReport(from: Peer): void {
+    this.table.onReport(from);
+  }
+
   /** This node's tags. */
   get tags(): Tags {
     return this.table.self.tags;

@@ -92,21 +92,13 @@ export const SUMMARY_RANGES = 128;
 /** The packet with which the two ends of a link synchronize their member tables. */
 export interface MemberUpdate {
   readonly kind: 'members';
-  /** The number that the receiver returns in `ack`, or 0 if the packet needs no acknowledgment. */
-  readonly id: number;
-  /** ID of the packet that this packet acknowledges, or 0. */
-  readonly ack: number;
   readonly records: readonly MemberRecord[];
   /** The hash of the sender's records in each of the `SUMMARY_RANGES` ranges, or an empty list. */
   readonly summary: readonly number[];
 }
 
-export function memberUpdate(id: number, records: readonly MemberRecord[], summary: readonly number[]): MemberUpdate {
-  return { kind: 'members', id, ack: 0, records, summary };
-}
-
-export function memberAck(ack: number): MemberUpdate {
-  return { kind: 'members', id: 0, ack, records: [], summary: [] };
+export function memberUpdate(records: readonly MemberRecord[], summary: readonly number[]): MemberUpdate {
+  return { kind: 'members', records, summary };
 }
 
 /** Returns the size of tags as `LIMITS.tagBytes` counts it: the UTF-8 length of `key=value,` for every tag. */

@@ -292,13 +292,12 @@ export interface CheckpointEntry {
 }
 
 /** A packet that a link can number, send within its window and retransmit. */
-export type BulkPacket = UnicastPacket | HistoryPacket;
+export type BulkPacket = UnicastPacket | HistoryPacket | MemberUpdate;
+
+const BULK_KINDS = new Set(['private', 'dataRequest', 'dataReply', 'searchReply', 'history', 'members']);
 
 export function isBulkPacket(packet: { readonly kind: string }): packet is BulkPacket {
-  const { kind } = packet;
-  return (
-    kind === 'private' || kind === 'dataRequest' || kind === 'dataReply' || kind === 'searchReply' || kind === 'history'
-  );
+  return BULK_KINDS.has(packet.kind);
 }
 
 /** Returns a copy of a packet with its number in the sequence of one link. */

@@ -33,7 +33,7 @@ function attachMembers(network: TableNetwork, node: TableNode, count: number): M
 function countRecordsSent(network: TableNetwork, from: TableNode, to: TableNode): number {
   return network.sent
     .filter((datagram) => datagram.from === from && datagram.to === to)
-    .reduce((sum, { bytes }) => sum + (decode(bytes, 'course') as MemberUpdate).records.length, 0);
+    .reduce((sum, { bytes }) => sum + ((decode(bytes, 'course') as Partial<MemberUpdate>).records?.length ?? 0), 0);
 }
 
 describe('failure detection', () => {
@@ -365,7 +365,7 @@ describe('tags', () => {
       departure: 'left',
     };
     const framingBytes = 4;
-    expect(encodedSize(memberUpdate(0, [record], [])) - framingBytes).toBeLessThanOrEqual(infoOf(record).bytes);
+    expect(encodedSize(memberUpdate([record], [])) - framingBytes).toBeLessThanOrEqual(infoOf(record).bytes);
   });
 });
 

@@ -1,11 +1,15 @@
 // A network of member tables in virtual time. The test sets the links, so no overlay hides a fault of the table.
 
+import { acceptRecords } from '../../../src/core/delivery/link/packet-sequence.js';
 import type { MembershipContext } from '../../../src/core/membership/link-state.js';
 import { MemberTable } from '../../../src/core/membership/member-table.js';
+import type { NodeRuntime } from '../../../src/core/node/runtime.js';
+import { Node } from '../../../src/core/node.js';
 import { drawEpoch, joinOrigin } from '../../../src/core/protocol/epoch.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import type { LimitName } from '../../../src/core/protocol/limits.js';
-import { type MemberRecord, type MemberUpdate, memberUpdate } from '../../../src/core/protocol/member.js';
+import { type MemberRecord, memberUpdate } from '../../../src/core/protocol/member.js';
+import { type Packet, STANDARD_CAPABILITIES } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
@@ -20,6 +24,8 @@ const STEP_MS = 5;
 export interface TableNode extends Peer {
   readonly table: MemberTable;
   readonly timers: Timers;
+  /** A node without membership, whose links carry the table's packets. */
+  readonly carrier: Node;
   readonly links: Set<TableNode>;
   readonly events: NodeEvent[];
   readonly limits: LimitName[];
@@ -64,6 +70,7 @@ export class TableNetwork {
       secureRandom: () => this.random,
       settings: this.settings,
       timers: new Timers(),
+      queues: { enqueue: (packet, to) => runtimeOf(node).queues.enqueue(packet, to) },
       outbox: {
         send: (packet, to) => {
           const datagram = { from: node, to: to as TableNode, bytes: encode(packet, 'course') };
@@ -84,6 +91,18 @@ export class TableNetwork {
       port: 1,
       table,
       timers,
+      carrier: new Node({
+        name,
+        address,
+        settings: { ...this.settings, antiEntropy: 0, idRecoveryTimeout: 0 },
+        random: this.random.fork(context.origin),
+        secureRandom: 'seeded',
+        outbox: { ...context.outbox, wants: () => false },
+        simple: false,
+        peers: [],
+        isSelf: () => false,
+        now: this.now,
+      }),
       links: new Set(),
       events,
       limits,
@@ -109,6 +128,7 @@ export class TableNetwork {
   link(a: TableNode, b: TableNode): void {
     for (const [node, peer] of bothEnds(a, b)) {
       node.links.add(peer);
+      runtimeOf(node).peers.link(peer, peer.table.self.name, STANDARD_CAPABILITIES);
       node.table.onLinkUp({ ...peer.table.self, peer });
     }
   }
@@ -116,6 +136,7 @@ export class TableNetwork {
   unlink(a: TableNode, b: TableNode): void {
     for (const [node, peer] of bothEnds(a, b)) {
       node.links.delete(peer);
+      node.carrier.removePeer(peer);
       node.table.onLinkDown({ ...peer.table.self, peer });
     }
   }
@@ -128,7 +149,7 @@ export class TableNetwork {
 
   /** Delivers records to `to` as if `from` had sent them. */
   inject(from: TableNode, to: TableNode, ...records: MemberRecord[]): void {
-    to.table.receive(memberUpdate(0, records, []), from);
+    to.table.receive(memberUpdate(records, []), from);
   }
 
   run(duration: number): void {
@@ -136,10 +157,14 @@ export class TableNetwork {
       this.now += STEP_MS;
       const arriving = this.inTransit;
       this.inTransit = [];
-      for (const node of this.nodes) if (node.isRunning) node.timers.fire(this.now);
-      for (const { from, to, bytes } of arriving)
-        if (to.isRunning) to.table.receive(decode(bytes, 'course') as MemberUpdate, from);
+      const running = this.nodes.filter(({ isRunning }) => isRunning);
+      for (const node of running) {
+        node.carrier.advanceTo(this.now);
+        node.timers.fire(this.now);
+      }
+      for (const datagram of arriving) deliver(datagram);
       if (this.now % this.settings.keepaliveInterval === 0) this.exchangeKeepalives();
+      for (const node of running) node.carrier.endIteration();
     }
   }
 
@@ -149,6 +174,19 @@ export class TableNetwork {
         if (node.isRunning && other.isRunning && !this.random.chance(this.loss))
           other.table.onNeighborHash(node, node.table.hash);
   }
+}
+
+function runtimeOf({ carrier }: TableNode): NodeRuntime {
+  return carrier.context as NodeRuntime;
+}
+
+function deliver({ from, to, bytes }: Datagram): void {
+  if (!to.isRunning || !to.links.has(from)) return;
+  const packet = decode(bytes, 'course') as Packet;
+  if (packet.kind !== 'members') {
+    to.carrier.receive(packet, from);
+    to.table.onReport(from);
+  } else if (acceptRecords(runtimeOf(to), packet, from)) to.table.receive(packet, from);
 }
 
 function bothEnds(a: TableNode, b: TableNode): readonly (readonly [TableNode, TableNode])[] {

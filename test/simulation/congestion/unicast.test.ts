@@ -62,15 +62,15 @@ class Network extends MemoryNetwork {
     }
   }
 
-  expectExactlyOnce(node: number, count: number, withinMs: number): void {
-    this.run(withinMs);
-    const texts = this.at(node).texts();
-    expect([texts.length, new Set(texts).size]).toEqual([count, count]);
-  }
-
   countSent(node: number): number {
     return this.at(node).counters.byKind.private.packetsOut;
   }
+}
+
+function expectExactlyOnce(network: Network, node: number, count: number, withinMs: number): void {
+  network.run(withinMs);
+  const texts = network.at(node).texts();
+  expect([texts.length, new Set(texts).size]).toEqual([count, count]);
 }
 
 describe('bursts of private messages', () => {
@@ -78,7 +78,7 @@ describe('bursts of private messages', () => {
     const network = new Network(LINE);
     network.throttleInto(3, 20_000);
     network.burst(0, 3, 500);
-    network.expectExactlyOnce(3, 500, 16_000);
+    expectExactlyOnce(network, 3, 500, 16_000);
     expect(network.repairs).toEqual([]);
     expect(network.countSent(2)).toBe(500);
   });
@@ -89,7 +89,7 @@ describe('bursts of private messages', () => {
     network.burst(0, 3, 250);
     network.run(1_000);
     network.burst(4, 3, 1);
-    network.expectExactlyOnce(3, 251, 15_000);
+    expectExactlyOnce(network, 3, 251, 15_000);
     expect([network.countSent(4), network.repairs]).toEqual([1, []]);
   });
 
@@ -101,7 +101,7 @@ describe('bursts of private messages', () => {
       expect.objectContaining({ code: 'BACKLOG_FULL' }),
     );
     network.burst(0, 4, 10);
-    network.expectExactlyOnce(4, 10, 100);
+    expectExactlyOnce(network, 4, 10, 100);
   });
 
   test('a relay with a full queue refuses messages, which their senders send later', () => {
@@ -109,7 +109,7 @@ describe('bursts of private messages', () => {
     const network = new Network(['01', ...senders.map((sender) => `1${sender}`)]);
     network.throttleInto(0, 125_000);
     for (const sender of senders) network.burst(sender, 0, 55, 8_000);
-    network.expectExactlyOnce(0, 55 * senders.length, 40_000);
+    expectExactlyOnce(network, 0, 55 * senders.length, 40_000);
     expect(network.at(1).counters.drops.busy).toBeGreaterThan(0);
     expect(network.repairs).toEqual([]);
   });
@@ -118,7 +118,7 @@ describe('bursts of private messages', () => {
     const network = new Network(LINE);
     network.conditions = { ...network.conditions, loss: 0.1, duplication: 0.05 };
     network.burst(0, 3, 300);
-    network.expectExactlyOnce(3, 300, 10_000);
+    expectExactlyOnce(network, 3, 300, 10_000);
   });
 
   test.each([1, 2])('a burst survives the restart of relay %i', (relay) => {
@@ -128,7 +128,7 @@ describe('bursts of private messages', () => {
     network.at(relay).stop();
     network.run(200);
     network.start(relay, 1);
-    network.expectExactlyOnce(3, 300, 15_000);
+    expectExactlyOnce(network, 3, 300, 15_000);
   });
 
   test('a burst takes another path when a relay crashes with a full queue', () => {
@@ -136,7 +136,7 @@ describe('bursts of private messages', () => {
     network.throttleInto(3, 100_000);
     network.burst(0, 3, 300);
     network.at(network.countSent(2) > 0 ? 2 : 4).stop();
-    network.expectExactlyOnce(3, 300, 10_000);
+    expectExactlyOnce(network, 3, 300, 10_000);
   });
 
   test('a neighbor accepts the messages of a sender that has restarted', () => {
@@ -147,7 +147,7 @@ describe('bursts of private messages', () => {
     network.start(0, 1);
     network.runUntil(() => network.at(0).node.services.router.hasRoute('n1'), 5_000);
     network.burst(0, 1, 20);
-    network.expectExactlyOnce(1, 40, 500);
+    expectExactlyOnce(network, 1, 40, 500);
   });
 
   test('messages cross a course relay, which sees no checkpoints, and then a slow last link', () => {
@@ -157,7 +157,7 @@ describe('bursts of private messages', () => {
       network.burst(0, 3, 50);
       network.run(100);
     }
-    network.expectExactlyOnce(3, 300, 20_000);
+    expectExactlyOnce(network, 3, 300, 20_000);
     expect(network.at(1).counters.byKind.checkpoint.packetsIn).toBe(0);
     expect(network.countSent(2)).toBe(300);
   });
@@ -204,7 +204,7 @@ describe('downloads', () => {
     startDownload(network);
     network.run(10_000);
     network.burst(0, 3, 1);
-    network.expectExactlyOnce(3, 1, 600);
+    expectExactlyOnce(network, 3, 1, 600);
   });
 
   test('a download survives the restart of a relay with a full queue', () => {

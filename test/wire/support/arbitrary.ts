@@ -3,7 +3,7 @@
 
 import * as fc from 'fast-check';
 import { handshake, keepalive } from '../../../src/core/protocol/link-packet.js';
-import { memberAck, memberUpdate } from '../../../src/core/protocol/member.js';
+import { memberUpdate } from '../../../src/core/protocol/member.js';
 import {
   ALL_ORIGINS,
   Capability,
@@ -223,10 +223,9 @@ const memberRecord = fc
     { noNullPrototype: true },
   )
   .chain((record) => fc.constantFrom(record, { ...record, isDraining: true as const }));
-const members: fc.Arbitrary<Packet> = fc.oneof(
-  uint32.map(memberAck),
-  fc.tuple(uint32, fc.array(memberRecord, { maxLength: 3 }), fc.array(uint32)).map((fields) => memberUpdate(...fields)),
-);
+const members: fc.Arbitrary<Packet> = fc
+  .tuple(fc.array(memberRecord, { maxLength: 3 }), fc.array(uint32))
+  .map((fields) => memberUpdate(...fields));
 
 const pathPacket: fc.Arbitrary<PathPacket> = fc.oneof(
   fc.tuple(uint32, fc.option(bytes, { nil: undefined })).map((fields) => pathProbe(...fields)),

@@ -30,7 +30,7 @@ import { textOf } from '../../support/messages.js';
 export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipPacket {
   if ('sequence' in packet) {
     const { sequence, ...content } = packet;
-    return { ...toGeneratedPacket(content as WirePacket, dialect), sequence: sequence as number };
+    return { ...toGeneratedPacket(content, dialect), sequence: sequence as number };
   }
   const empty = GossipPacket.fromPartial({});
   if (isStatusPacket(packet)) return { ...empty, status: statusMessageOf(packet) };
@@ -124,9 +124,8 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
     case 'members': {
-      const { id, ack, records, summary } = packet;
-      const members = { ...(id !== 0 && { id }), ...(ack !== 0 && { ack }), summary: [...summary] };
-      return { ...empty, members: { ...members, records: records.map(memberRecordOf) } };
+      const { records, summary } = packet;
+      return { ...empty, members: { summary: [...summary], records: records.map(memberRecordOf) } };
     }
     case 'tree':
       return { ...empty, tree: treeOf(packet) };

@@ -4,6 +4,8 @@
 // flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the same
 // number. The neighbor processes packets as they arrive, so a loss delays no other packet.
 //
+// Member records are frequent and urgent, so the neighbor reports them without waiting for a checkpoint.
+//
 // A sequence starts at a random number, so that the neighbor does not confuse it with a sequence from before a restart.
 //
 // Invariant: the numbers in `numbered` span less than `SEQUENCE_WINDOW`.
@@ -12,9 +14,10 @@ import { bytesEqual } from '../../hashing/hash.js';
 import type { CongestionController, RoundTripTime } from '../../peers/congestion.js';
 import { ReceivedPackets, SEQUENCE_WINDOW } from '../../peers/received-packets.js';
 import type { Peer, QueuedPacket } from '../../protocol/context.js';
-import { LIMITS } from '../../protocol/limits.js';
+import { LIMITS, type LimitName } from '../../protocol/limits.js';
 import {
   type BulkPacket,
+  type Checkpoint,
   type DataBlock,
   type DataReply,
   detachBlocks,
@@ -29,6 +32,8 @@ import type { NodeComponents } from '../components.js';
 const MIN_QUEUED_BYTES = 1_024;
 /** Number of losses after which the link gives up on a packet, because the path does not seem to carry it. */
 const MAX_LOSSES = 10;
+/** Number of earlier packets that the report for member records also covers, in case their reports were lost. */
+const REPORTED_PREDECESSORS = 8;
 /** Upper bound of a sequence's first number. The other half of the 32-bit range is left for the following numbers. */
 const MAX_FIRST_NUMBER = 2 ** 31;
 const MAX_NUMBER = 2 ** 32 - 2;
@@ -52,6 +57,8 @@ class Entry implements QueuedPacket {
   /** Time of the transmission that is in flight, if any. */
   sentAt: number | undefined;
   losses = 0;
+  /** Whether a report could answer more than one transmission. */
+  isRepeated = false;
   /** The final value of `activeAt`, which is set when the packet leaves the link. */
   endedAt: number | undefined;
 
@@ -119,20 +126,51 @@ export class PacketSequence {
     return oldest && { from: oldest.number, to: this.nextNumber };
   }
 
+  /** The packets of member records that are in flight, oldest first. */
+  get recordsInFlight(): readonly Entry[] {
+    if (!this.queues.has('members')) return [];
+    return [...this.numbered].filter(({ packet, sentAt }) => packet.kind === 'members' && sentAt !== undefined);
+  }
+
+  /** Repeats two packets of records as a probe (RFC 9002, section 6.2.4), without the round trip that proves a loss. */
+  repeatRecords(): void {
+    for (const entry of this.recordsInFlight.slice(0, 2)) {
+      entry.isRepeated = true;
+      this.parts.sendDirectly(withSequence(entry.packet, entry.number), this.peer);
+    }
+  }
+
+  /** Applies the report with which the neighbor has answered a packet of member records. */
+  onRecordReport(received: readonly IdRange[]): void {
+    const last = (received.at(-1)?.to ?? 0) - 1;
+    for (const { number, sentAt, isRepeated } of this.numbered)
+      if (number === last && sentAt !== undefined && !isRepeated) this.rtt.addSample(this.parts.context.now - sentAt);
+    this.onReport(received, Number.NEGATIVE_INFINITY);
+  }
+
   /** Queues a packet of `bytes` bytes, or returns undefined if there is no room. */
   add(packet: BulkPacket, bytes: number): Entry | undefined {
     const { outbox } = this.parts.context;
     const queue = this.queues.get(packet.kind) ?? { unsent: [], bytes: 0 };
     const earlier = packet.kind === 'dataReply' && this.findReply(packet, queue);
     if (earlier) return earlier;
-    if (queue.bytes + bytes > LIMITS.linkQueueBytes) return void outbox.onLimit?.('linkQueueBytes');
-    if (queue.bytes > 0 && this.pool.queuedBytes + bytes > LIMITS.totalLinkQueueBytes)
-      return void outbox.onLimit?.('totalLinkQueueBytes');
+    const limit = this.findExceededLimit(queue, bytes);
+    // `RecordSender` limits its own packets, which the traffic to other neighbors must not displace.
+    if (limit !== undefined && packet.kind !== 'members') {
+      outbox.onLimit?.(limit);
+      return undefined;
+    }
     const entry = new Entry(this, queue, packet, bytes);
     this.queues.set(packet.kind, queue);
     queue.unsent.push(entry);
     this.charge(entry, 1);
     return entry;
+  }
+
+  private findExceededLimit(queue: Queue, bytes: number): LimitName | undefined {
+    if (queue.bytes + bytes > LIMITS.linkQueueBytes) return 'linkQueueBytes';
+    const isPoolFull = this.pool.queuedBytes + bytes > LIMITS.totalLinkQueueBytes;
+    return isPoolFull && queue.bytes > 0 ? 'totalLinkQueueBytes' : undefined;
   }
 
   /** Returns a pending reply that contains the block of `reply`. A download also repeats requests that are only slow. */
@@ -205,6 +243,7 @@ export class PacketSequence {
   private onLost(entry: Entry, sentAt: number): void {
     this.congestion.onLost(entry.bytes, sentAt, this.reportedAt);
     entry.sentAt = undefined;
+    entry.isRepeated = true;
     if (++entry.losses < MAX_LOSSES && entry.isRepeatable) entry.queue.unsent.unshift(entry);
     else this.end(entry);
   }
@@ -228,4 +267,18 @@ export function acceptNumbered(parts: NodeComponents, packet: BulkPacket, from: 
   const sequence = sequenceOf(packet);
   const neighbor = sequence === 0 ? undefined : parts.peers.find(from);
   return neighbor === undefined || (neighbor.received ??= new ReceivedPackets()).add(sequence);
+}
+
+/** Accepts a packet of member records like `acceptNumbered`, and reports it at once. */
+export function acceptRecords(parts: NodeComponents, packet: BulkPacket, from: Peer): boolean {
+  const isNew = acceptNumbered(parts, packet, from);
+  const sequence = sequenceOf(packet);
+  const packets = parts.peers.find(from)?.received?.list({ from: sequence - REPORTED_PREDECESSORS, to: sequence + 1 });
+  if (sequence !== 0) parts.context.outbox.send({ kind: 'checkpointReport', number: 0, entries: [], packets }, from);
+  return isNew;
+}
+
+/** Returns whether a report answers a packet of member records instead of a checkpoint. */
+export function isRecordReport({ number, packets }: Checkpoint): boolean {
+  return number === 0 && packets !== undefined;
 }

@@ -78,6 +78,9 @@ const MAX_UNVALIDATED_GAPS = 64;
  */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
+/** Number of probes without a backoff while member records are in flight. A late record causes a false failure report. */
+const QUICK_RECORD_PROBES = 5;
+
 /** The kinds of traffic that take turns in the window. */
 const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply'] as const;
 
@@ -119,7 +122,7 @@ export class PeersterLink extends Link implements Timer {
   /** Time of the last report, or of the last use of the queue while no checkpoint was unanswered. */
   private activeAt = 0;
   /** Number of the next checkpoint. It differs between links, so that a late report cannot match. */
-  private nextNumber = Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT;
+  private nextNumber = 1 + (Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT);
 
   override get isIdle(): boolean {
     return super.isIdle && this.rumorQueue === undefined;
@@ -302,6 +305,7 @@ export class PeersterLink extends Link implements Timer {
       const bytes = this.packets?.sendNext(kind) ?? 0;
       if (bytes === 0) break;
       total += bytes;
+      if (kind === 'members') continue; // The neighbor reports records without a checkpoint.
       this.unlistedBytes += bytes;
       this.checkpointAt = Math.min(this.checkpointAt, now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
       if (this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4)) this.sendCheckpoint();
@@ -362,7 +366,7 @@ export class PeersterLink extends Link implements Timer {
   private sendNext(loading: Set<Cursor | RumorRequest>): boolean {
     if (this.packets?.isIdle !== false) return this.sendRumors(loading);
     // An answer about history must precede the rumors that it announces.
-    if (this.sendPackets('history')) return true;
+    if (this.sendPackets('members') || this.sendPackets('history')) return true;
     return TURNS.some(() => {
       const kind = TURNS[this.turn] as (typeof TURNS)[number];
       this.turn = (this.turn + 1) % TURNS.length;
@@ -521,16 +525,19 @@ export class PeersterLink extends Link implements Timer {
   }
 
   private get probeAt(): number {
-    const last = this.unanswered.at(-1);
-    if (last === undefined) return Number.POSITIVE_INFINITY;
+    const records = this.packets?.recordsInFlight[0];
+    const last = this.unanswered.at(-1) ?? records;
+    if (last?.sentAt === undefined) return Number.POSITIVE_INFINITY;
     const { ackTimeout } = this.parts.settings;
     const timeout = this.probeTimeout;
-    return last.sentAt + Math.min(timeout * 2 ** this.probeCount, Math.max(timeout, ackTimeout));
+    const doublings = Math.max(0, this.probeCount - (records === undefined ? 0 : QUICK_RECORD_PROBES));
+    return last.sentAt + Math.min(timeout * 2 ** doublings, Math.max(timeout, ackTimeout));
   }
 
   /** Sends an empty checkpoint. If its report arrives first, the earlier checkpoints or their reports were lost. */
   private probe(): void {
     if (++this.probeCount > 2) this.congestion.onPersistentCongestion();
+    this.packets?.repeatRecords();
     this.sendCheckpoint();
   }
 
@@ -564,6 +571,16 @@ export class PeersterLink extends Link implements Timer {
   }
 
   // Reports.
+
+  /** See `PacketSequence.onRecordReport`. */
+  onRecordReport({ packets = [] }: Checkpoint): void {
+    if (this.packets === undefined) return;
+    this.packets.onRecordReport(packets);
+    this.probeCount = 0;
+    this.neighbor.rtt = this.rtt;
+    this.activeAt = this.parts.context.now;
+    this.host.wake(this);
+  }
 
   onReport({ number, entries, packets = [] }: Checkpoint): void {
     const { now } = this.parts.context;
