@@ -59,6 +59,13 @@ export class UnicastDiagnoser {
 
   diagnoseMessage({ origin, destination, hops, previous }: TracedMessage): Diagnosis {
     const latest = this.follow(hops, origin, destination, 'the message');
+    const last = latest.status === 'no-route' ? this.engine.find(latest.path.at(-1) as string) : undefined;
+    if (last !== undefined && this.engine.state(last) === 'up' && this.engine.node?.(last)?.hasQueuedPrivateMessages)
+      return {
+        status: 'in-flight',
+        path: latest.path,
+        cause: `the message is probably queued at ${this.nameOf(last)}`,
+      };
     if (latest.status !== 'in-flight' || previous.length === 0) return latest;
     const earlier = this.follow(previous, origin, destination, 'the message');
     return earlier.status === 'in-flight'
@@ -144,10 +151,12 @@ export class UnicastDiagnoser {
     );
   }
 
-  private pathOfExchange({ node, source, latest }: PendingBlock): readonly string[] {
+  private pathOfExchange({ node, source, latest, previous }: PendingBlock): readonly string[] {
     const namesOf = (hops: readonly Hop[]) => traceBack(hops, farthestOf(hops)).map(({ to }) => this.nameOf(to));
-    const request = namesOf(latest.request);
-    return [node, ...(request.at(-1) === source ? request : [...request, source]), ...namesOf(latest.reply)];
+    // A reply that waited in a queue may arrive after its request has been repeated.
+    const request = namesOf([...(previous?.request ?? []), ...latest.request]);
+    const reply = namesOf([...(previous?.reply ?? []), ...latest.reply]);
+    return [node, ...(request.at(-1) === source ? request : [...request, source]), ...reply];
   }
 
   /** Follows a packet to the place where it ended. `subject` names the packet in the cause. */
