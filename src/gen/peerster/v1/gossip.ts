@@ -116,7 +116,7 @@ export interface GossipPacket {
     | Handshake
     | undefined;
   /**
-   * Member records, or their acknowledgment. Sent only over a link between cluster members. This field is a Peerster
+   * Member records, or a summary of them. Sent only over a link between cluster members. This field is a Peerster
    * extension.
    */
   members:
@@ -156,11 +156,11 @@ export interface GossipPacket {
  * docs/reference/protocol.md.
  */
 export interface MemberUpdate {
-  /** A number that the receiver returns in `ack`. Omitted if the packet needs no acknowledgment. */
+  /** Unused. `GossipPacket.sequence` numbers the packet. */
   id?:
     | number
     | undefined;
-  /** The ID of the packet that this packet acknowledges. */
+  /** Unused. A checkpoint report acknowledges the packet. */
   ack?:
     | number
     | undefined;
@@ -933,7 +933,7 @@ export interface PathProbe {
 
 /** A checkpoint of a stream of rumors, or the report that answers it. */
 export interface Checkpoint {
-  /** Number of the checkpoint, which the report repeats. */
+  /** Number of the checkpoint, which the report repeats. A report with the number 0 answers a `members` packet. */
   number?:
     | bigint
     | undefined;
