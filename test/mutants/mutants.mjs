@@ -146,8 +146,8 @@ export const MUTANTS = [
   {
     name: 'publishers-never-wait',
     file: 'src/node/control/backpressure.ts',
-    find: 'return !node.hasFullBacklog;',
-    replace: 'return true;',
+    find: '!node.hasFullBacklog',
+    replace: 'true',
     testFile: 'test/testbed/server/backpressure.test.ts',
   },
 
