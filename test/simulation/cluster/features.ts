@@ -47,8 +47,11 @@ const FEATURES = {
   'replacement of every member': [0.25],
 } as const;
 
-export type Feature = keyof typeof FEATURES;
-export const FEATURE_NAMES = Object.keys(FEATURES) as readonly Feature[];
+/** The probability of each kind of load. Each has its own random stream, so it leaves the rest of a configuration as is. */
+const LOADS = { 'slow processors': 0.25, 'private bursts': 0.25, downloads: 0.25, 'replica counts': 0.3 } as const;
+
+export type Feature = keyof typeof FEATURES | keyof typeof LOADS;
+export const FEATURE_NAMES = keysOf({ ...FEATURES, ...LOADS });
 
 /** The `originExpiry` setting of the runs in which origins expire. */
 const SHORT_EXPIRY_MS = 30_000;
@@ -79,10 +82,11 @@ export class Features {
   readonly linkFaults: readonly Fault[];
 
   constructor(private readonly random: Random) {
-    for (const name of FEATURE_NAMES) {
+    for (const name of keysOf(FEATURES)) {
       const [probability, required]: readonly [number, Feature?] = FEATURES[name];
       if (random.chance(probability) && (required === undefined || this.has(required))) this.drawn.add(name);
     }
+    for (const name of keysOf(LOADS)) if (random.fork(name).chance(LOADS[name])) this.drawn.add(name);
     this.settings = settings({
       ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
       ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
@@ -145,8 +149,16 @@ export class Features {
       const queueBytes = this.has('small queues') ? 4_500 : 65_536;
       faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes });
     }
+    if (this.has('slow processors')) {
+      const packetsPerSecond = drawFrom(random.fork('processors'), [100, 200, 500]);
+      faults.push({ kind: 'slow', delay: 0, packetsPerSecond, queuePackets: 1_000 });
+    }
     return faults;
   }
+}
+
+function keysOf<Key extends string>(table: Record<Key, unknown>): readonly Key[] {
+  return Object.keys(table) as Key[];
 }
 
 export function drawFrom<const Item>(random: Random, list: readonly Item[]): Item {

@@ -41,10 +41,11 @@ interface Message extends CheckedMessage {
   droppedBy?: number | undefined;
 }
 
-/** One entry of a log. An entry has either a message or a gap. */
+/** One entry of a log. An entry has a message, a gap or the text of a private message. */
 export interface Entry {
   readonly message?: Message;
   readonly gap?: CheckedGap;
+  readonly privateText?: string;
   readonly at: number;
   /** Whether the node published the message, as opposed to fetching it back from its peers. */
   readonly isOwn: boolean;
@@ -60,6 +61,7 @@ type IdRange = Pick<CheckedGap, 'epoch' | 'firstId' | 'lastId'>;
 
 /** One log, including the entries that it has evicted. A restart continues the log only if the disk is intact. */
 interface Log {
+  readonly node: number;
   readonly name: string;
   readonly mayDecline: boolean;
   readonly entries: Entry[];
@@ -76,6 +78,8 @@ interface Log {
 export class Oracle {
   /** Time by which all wall clocks have been moved forward, in milliseconds. */
   agedMs = 0;
+  /** The origin of the run that last received each private message, by its text. */
+  readonly privateRecipients = new Map<string, string>();
   private readonly checker = new HistoryChecker();
   private readonly messages = new Map<string, Message>();
   /** The latest log of each node. */
@@ -101,6 +105,7 @@ export class Oracle {
     const { log: live, origin, name, settings } = this.network.node(node);
     if (entries !== undefined) {
       this.logs[node] = {
+        node,
         name: `${name} (log of ${formatTime(this.network.now)})`,
         mayDecline: settings.joinHistory < this.features.settings.joinHistory,
         entries: entries.map((entry) => ({ ...entry })),
@@ -136,6 +141,7 @@ export class Oracle {
   private onRead(node: number, { position, origin, id, content, gap }: VisibleEntry): void {
     const entry = this.logOf(node).entries[position] as Entry;
     const { message } = entry;
+    if (content !== undefined && textOf({ content }) === entry.privateText) return;
     const isSameOrigin = epochOf(origin) === (message ?? entry.gap)?.epoch;
     if (isSameOrigin && id === (message?.id ?? entry.gap?.lastId)) {
       if (content === undefined ? gap?.firstId === entry.gap?.firstId : textOf({ content }) === message?.text) return;
@@ -213,6 +219,12 @@ export class Oracle {
       log.entries.push({ gap, at: now, isOwn, savedBefore: log.visibleCount });
       return;
     }
+    if (entry.message.kind === 'private') {
+      const privateText = textOf(entry.message);
+      if (entry.receivedFrom !== undefined) this.onPrivateReceived(node, privateText);
+      log.entries.push({ privateText, at: now, isOwn, savedBefore: log.visibleCount });
+      return;
+    }
     const received = { ...toEpochName(origin), id, text: textOf(entry.message) };
     const label = labelOf(received.text);
     const known = this.messages.get(label);
@@ -225,6 +237,33 @@ export class Oracle {
     message.droppedBy = undefined;
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
     log.entries.push({ message, at: now, isOwn, savedBefore: log.visibleCount });
+  }
+
+  private onPrivateReceived(node: number, text: string): void {
+    const { origin } = this.network.node(node);
+    if (this.privateRecipients.get(text) === origin)
+      this.report.fail('private messages', `n${node} received ${labelOf(text)} twice`);
+    this.privateRecipients.set(text, origin);
+  }
+
+  /** Returns the number of nodes other than the publisher that have saved a message at some time. */
+  countSavedCopies(text: string, publisher: number): number {
+    const wanted = this.messages.get(labelOf(text));
+    const logs = this.allLogs.filter(
+      ({ node, entries, visibleCount }) =>
+        node !== publisher && entries.some(({ message }, at) => message === wanted && at < visibleCount),
+    );
+    return new Set(logs.map(({ node }) => node)).size;
+  }
+
+  /** Returns whether a node has skipped, deleted or damaged a message, and therefore does not count as a replica. */
+  isDiscardedAnywhere(text: string): boolean {
+    const wanted = this.messages.get(labelOf(text)) as Message;
+    return this.logs.some(({ entries, evictedCount }) =>
+      entries.some(({ message, gap, isDamaged }, at) =>
+        gap === undefined ? message === wanted && (at < evictedCount || isDamaged) : covers(gap, wanted),
+      ),
+    );
   }
 
   onAcknowledged(origin: string, id: number, text: string): void {

@@ -105,6 +105,13 @@ export class Reachability {
       : this.connected.since(observer, member) === Number.POSITIVE_INFINITY;
   }
 
+  /** Returns whether all active nodes have been connected, and no fault has had an effect, since the time `at`. */
+  isFaultlessSince(at: number): boolean {
+    const [first = 0, ...others] = this.active.filter((node) => (this.activeSince.get(node) as number) <= at);
+    const isConnected = others.every((other) => this.connected.since(first, other) <= at);
+    return isConnected && at - this.lastFaultAt > MAX_DETECTION_MS;
+  }
+
   private canCommunicate(a: number, b: number): boolean {
     const { active, side } = this;
     return active.includes(a) && active.includes(b) && side.includes(a) === side.includes(b);

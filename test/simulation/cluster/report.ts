@@ -8,6 +8,9 @@ export type Property =
   | 'history'
   | 'reading'
   | 'replacement'
+  | 'private messages'
+  | 'download'
+  | 'replicas'
   | 'membership'
   | 'encryption'
   | 'progress';
@@ -15,6 +18,9 @@ export type Property =
 export const EVENT_KINDS = [
   'configuration',
   'publication',
+  'private messages',
+  'download',
+  'replicas',
   'crash',
   'restart',
   'lost disk',

@@ -22,6 +22,7 @@ import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
 import { formatTime, Report } from './report.js';
+import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
 const HEAL_TIMEOUT_MS = 180_000;
@@ -55,6 +56,7 @@ class Swarm {
   private readonly network: EmulatedEngine;
   private readonly reachability: Reachability;
   private readonly oracle: Oracle;
+  private readonly workloads: Workloads;
   private readonly report = new Report(() => this.network.now);
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
   private readonly hash = createHash('sha1');
@@ -95,6 +97,7 @@ class Swarm {
     });
     this.reachability = new Reachability(this.network, features);
     this.oracle = new Oracle(this.network, features, this.reachability, this.report);
+    this.workloads = new Workloads(this.network, random.fork('workloads'), this.reachability, this.oracle, this.report);
     this.observeNetwork();
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
     for (const node of nodes.keys()) this.onCreated(node);
@@ -129,6 +132,9 @@ class Swarm {
     const actions: readonly Action[] = [
       [(node) => this.publish(node, 1 + this.random.below(8)), 8],
       [(node) => this.publishBurst(node), 2, 'bursts'],
+      [(node) => this.workloads.sendPrivateBurst(node), 1, 'private bursts'],
+      [(node) => this.workloads.download(node), 1, 'downloads'],
+      [(node) => this.publish(node, 1 + this.random.below(3), undefined, true), 3, 'replica counts'],
       [(node) => this.crash(node), 3, 'crashes'],
       [(node) => this.stop(node), 2, 'graceful stops'],
       [(node) => this.join(node), 2, 'joins'],
@@ -149,6 +155,7 @@ class Swarm {
   private async wait(ms: number): Promise<void> {
     await this.network.time.until(() => {
       this.oracle.poll();
+      this.workloads.poll();
       return false;
     }, ms);
   }
@@ -212,7 +219,7 @@ class Swarm {
 
   // Actions.
 
-  private publish(node: number, count: number, bytes?: number): void {
+  private publish(node: number, count: number, bytes?: number, countsReplicas = false): void {
     const { network, report } = this;
     const { origin } = network.node(node);
     const texts = Array.from({ length: count }, () =>
@@ -222,7 +229,11 @@ class Swarm {
     const queue = texts.values();
     const runClient = async (): Promise<void> => {
       try {
-        for (const text of queue) this.oracle.onAcknowledged(origin, await network.publish(node, text), text);
+        for (const text of queue) {
+          const id = await network.publish(node, text);
+          this.oracle.onAcknowledged(origin, id, text);
+          if (countsReplicas) this.workloads.awaitReplicas(node, id, text);
+        }
       } catch (error) {
         // A client gives up if the node refuses a message, for example because the node has crashed or is stopping.
         if (!(error instanceof PeersterError)) throw error;
@@ -416,9 +427,13 @@ class Swarm {
     const { network, oracle, report } = this;
     const healedAt = network.now;
     const hasConverged = (): boolean =>
-      this.pendingCalls === 0 && oracle.listUndelivered(healedAt).length === 0 && this.listWrongViews().length === 0;
+      this.pendingCalls === 0 &&
+      this.workloads.listOwed().length === 0 &&
+      oracle.listUndelivered(healedAt).length === 0 &&
+      this.listWrongViews().length === 0;
     await this.waitUntil(hasConverged, 2_000);
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
+    for (const operation of this.workloads.listOwed()) report.fail(operation.property, operation.describe());
     for (const problem of this.listWrongViews()) report.fail('membership', problem);
     for (const problem of oracle.listUndelivered(healedAt)) report.fail('delivery', problem);
     for (const node of this.reachability.active) oracle.readFromBeginning(node);

@@ -1,0 +1,127 @@
+// The clients of the swarm simulation that do more than broadcast: they send private messages, download files, and wait
+// for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down.
+
+import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
+import { createContent } from '../../../src/core/protocol/content.js';
+import { PeersterError } from '../../../src/core/protocol/errors.js';
+import type { Random } from '../../../src/core/protocol/random.js';
+import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
+import { isEqual, seededBytes } from '../../support/bytes.js';
+import { drawFrom } from './features.js';
+import type { Oracle } from './oracle.js';
+import type { Reachability } from './reachability.js';
+import type { Property, Report } from './report.js';
+
+/** An operation of a client that has not succeeded yet. */
+interface Operation {
+  readonly property: Property;
+  readonly startedAt: number;
+  /** Returns whether the operation has succeeded, and checks its result if so. */
+  poll(): boolean;
+  describe(): string;
+}
+
+export class Workloads {
+  private readonly pending = new Set<Operation>();
+  private count = 0;
+
+  constructor(
+    private readonly network: EmulatedEngine,
+    private readonly random: Random,
+    private readonly reachability: Reachability,
+    private readonly oracle: Oracle,
+    private readonly report: Report,
+  ) {}
+
+  /** Sends private messages to one node at once, until the sender refuses a message. */
+  sendPrivateBurst(node: number): void {
+    const { network, random, oracle } = this;
+    const to = this.drawOther(node);
+    if (to === undefined) return;
+    const sent: string[] = [];
+    const bytes = drawFrom(random, [20, 200, 1_000]);
+    try {
+      for (let left = 20 + random.below(80); left > 0; left--) {
+        const text = `<private ${++this.count}>`.padEnd(bytes, '.');
+        network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
+        sent.push(text);
+      }
+    } catch (error) {
+      if (!(error instanceof PeersterError)) throw error;
+    }
+    this.report.note('private messages', `n${node} sends ${sent.length} private messages of ${bytes} bytes to n${to}`);
+    const hasArrived = (text: string): boolean => oracle.privateRecipients.has(text);
+    this.add('private messages', {
+      poll: () => sent.every(hasArrived),
+      describe: () => `n${to} has ${sent.filter(hasArrived).length} of ${sent.length} private messages from n${node}`,
+    });
+  }
+
+  /** Shares a file at another node and downloads it. */
+  download(node: number): void {
+    const { network, report } = this;
+    const source = this.drawOther(node);
+    if (source === undefined) return;
+    const name = `file ${++this.count}`;
+    const bytes = seededBytes(drawFrom(this.random, [100, 20_000, 150_000]), this.count);
+    const { metahash } = network.act(source, ({ files }) =>
+      files.share((network.fileDisk(source) as MemoryDisk).index(name, bytes)),
+    );
+    const download = network.act(node, ({ files }) => files.download(metahash, name, [`n${source}`]));
+    report.note('download', `n${node} downloads ${name} with ${bytes.length} bytes from n${source}`);
+    this.add('download', {
+      poll: () => {
+        if (download.state !== 'done') return false;
+        if (!isEqual(network.fileDisk(node)?.results.get(name), bytes)) report.fail('download', `${name} is corrupt`);
+        return true;
+      },
+      describe: () => `n${node} has not downloaded ${name}: ${download.error?.message ?? download.state}`,
+    });
+  }
+
+  /** Counts the replicas of a message that a node has just published. The count must never exceed the saved copies. */
+  awaitReplicas(node: number, id: number, text: string): void {
+    const { network, oracle, report } = this;
+    if (!this.reachability.active.includes(node)) return;
+    const core = network.node(node);
+    const content = createContent(text);
+    const range = { origin: core.origin, firstId: id, lastId: id, digest: rangeDigest(content, content) };
+    const wanted = Math.min(1 + this.random.below(2), core.neighbors.length);
+    const request = network.act(node, ({ progress }) => progress.requestReplicas(range));
+    report.note('replicas', `n${node} waits for ${wanted} more replicas of its message ${id}`);
+    const isOver = (): boolean => {
+      const count = request.count();
+      if (count > 0 && count > oracle.countSavedCopies(text, node))
+        report.fail('replicas', `n${node} counts ${count} more replicas of its message ${id}, but fewer were saved`);
+      return count >= Math.min(wanted, core.neighbors.length) || oracle.isDiscardedAnywhere(text);
+    };
+    this.add('replicas', {
+      poll: () => {
+        if (network.state(node) !== 'up' || network.node(node) !== core || !isOver()) return false;
+        request.cancel();
+        return true;
+      },
+      describe: () => `n${node} counts ${request.count()} of ${wanted} more replicas of its message ${id}`,
+    });
+  }
+
+  /** Call this method after `Oracle.poll`. */
+  poll(): void {
+    for (const operation of this.pending) if (operation.poll()) this.pending.delete(operation);
+  }
+
+  /** Returns the unfinished operations that no fault excuses. */
+  listOwed(): readonly Operation[] {
+    return [...this.pending].filter(({ startedAt }) => this.reachability.isFaultlessSince(startedAt));
+  }
+
+  private add(property: Property, checks: Pick<Operation, 'poll' | 'describe'>): void {
+    this.pending.add({ property, startedAt: this.network.now, ...checks });
+  }
+
+  private drawOther(node: number): number | undefined {
+    const others = this.reachability.active.filter((other) => other !== node);
+    return others.length === 0 ? undefined : drawFrom(this.random, others);
+  }
+}
