@@ -399,6 +399,7 @@ export class PeersterLink extends Link implements Timer {
     const flight = this.flights.get(origin);
     const limit = this.usedBytes + TURN_BYTES;
     let isLoading = false;
+    if (cursor.isHistory && !cursor.hasSent) this.confirmGrant(cursor);
     while (this.readyAt <= now && this.usedBytes < limit && queue.maySend(cursor)) {
       const id = cursor.sendableId as number;
       const rumor = origin.get(id);
@@ -412,6 +413,18 @@ export class PeersterLink extends Link implements Timer {
     if (cursor.isHistory ? !isLoading : cursor.runBytes >= MAX_RUN_BYTES) queue.suspend(cursor);
     queue.refresh(cursor);
     return !isLoading;
+  }
+
+  /**
+   * Asks once more before using an old grant for an origin that has waited for its turn. The neighbor has seen no progress
+   * in that time, so it may have granted the origin to another node too.
+   */
+  private confirmGrant(cursor: Cursor): void {
+    const { context, settings } = this.parts;
+    const grantedAt = cursor.grantedUntil - settings.ackTimeout;
+    if (cursor.isConfirmed || cursor.reportCount < 2 || context.now - grantedAt <= this.rtt.smoothed) return;
+    cursor.isConfirmed = true;
+    cursor.grantedUntil = cursor.askAt = context.now;
   }
 
   /** Sends the next rumor of a request, or queues the rest. Returns false if the rumor is being read from disk. */
@@ -642,6 +655,7 @@ export class PeersterLink extends Link implements Timer {
     if (nextId > peerNextId) cursor.losses = 0;
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
+    cursor.reportCount++;
     cursor.next = Math.max(cursor.next, nextId);
     const sendable = sendableRange(this.parts, origin, nextId, this.peer);
     cursor.end = Math.min(cursor.end, sendable.to);
