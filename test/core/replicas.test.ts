@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { rangeDigest } from '../../src/core/delivery/progress-reporter.js';
+import type { Peers } from '../../src/core/peers/peers.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
@@ -172,6 +173,15 @@ describe('ReplicaTracker', () => {
     expect(replicas.count()).toBe(1);
     node.wait(1_001);
     expect(replicas.count()).toBe(0);
+  });
+
+  test('a new handshake clears what the neighbor has received and saved', () => {
+    const { node, request } = openAcknowledged();
+    const replicas = request();
+    node.receive(a, report('Bob'));
+    expect([replicas.count(), node.node.backlogCount]).toEqual([1, 0]);
+    node.run(({ peers }) => (peers as Peers).link(a, 'Bob', CAPABILITIES));
+    expect([replicas.count(), node.node.backlogCount]).toEqual([0, 3]);
   });
 
   test('course nodes count once per port and are never asked for confirmations', () => {

@@ -36,6 +36,7 @@ import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import type { DeclinedOrigins } from './declined-origins.js';
 import type { Delivery } from './delivery.js';
+import { PeersterLink } from './link/peerster-link.js';
 import { RENEWAL_AGE_MS, ReplicaTracker } from './replica-tracker.js';
 import { challengeStatusFor } from './statuses.js';
 
@@ -296,7 +297,7 @@ export class ProgressTracker implements Timer {
   private onProgress(neighbor: Neighbor): void {
     if (!this.isWatched) return;
     this.version++;
-    progressOf(neighbor).resetBackoff(this.parts.context.now + MIN_QUERY_TIMEOUT_MS);
+    progressOf(neighbor).resetBackoff(this.parts.context.now + queryTimeoutOf(neighbor));
   }
 
   // Waiting for evidence.
@@ -390,17 +391,14 @@ export class ProgressTracker implements Timer {
     const needsReport = origins.length + ranges.length > 0;
     if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
     // A drain gives up on a neighbor after a silence of `ackTimeout`, so several attempts must fit in that time.
-    progress.onQuery(context.now, MIN_QUERY_TIMEOUT_MS, settings.ackTimeout / (this.scope === 'all' ? 5 : 1));
+    progress.onQuery(context.now, queryTimeoutOf(neighbor), settings.ackTimeout / (this.scope === 'all' ? 5 : 1));
     if (needsStatus) this.requestStatus(neighbor);
     for (const { origin, lastId } of ranges) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
-    if (!answersQueries(neighbor)) {
-      const origin = origins[progress.queryCount % origins.length];
-      if (origin !== undefined) this.offer(origin, origin.nextId - 1, neighbor);
-    } else if (needsReport) {
-      this.node.delivery.endIteration(); // The query must follow the rumors that it asks about.
-      const query = buildQuery(origins, ranges);
-      context.outbox.send({ kind: 'checkpoint', number: progress.queryCount, entries: [], progress: query }, peer);
-    }
+    if (!needsReport) return;
+    const link = this.node.delivery.links.open(peer);
+    if (link instanceof PeersterLink) return link.sendQuery(progress.queryCount, buildQuery(origins, ranges));
+    const origin = origins[progress.queryCount % origins.length];
+    if (origin !== undefined) this.offer(origin, origin.nextId - 1, neighbor);
   }
 
   /** Sends a rumor that a neighbor may be missing. A course node reports its state only to acknowledge a rumor. */
@@ -422,6 +420,10 @@ export class ProgressTracker implements Timer {
 
 function progressOf(neighbor: Neighbor): Progress {
   return (neighbor.progress ??= new Progress());
+}
+
+function queryTimeoutOf({ rtt }: Neighbor): number {
+  return Math.max(MIN_QUERY_TIMEOUT_MS, rtt?.probeTimeout ?? 0);
 }
 
 function answersQueries(neighbor: Neighbor): boolean {

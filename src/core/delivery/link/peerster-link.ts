@@ -26,6 +26,7 @@ import {
   MAX_CHECKPOINT_ENTRIES,
   MAX_CHECKPOINT_IDS,
   MAX_CHECKPOINT_RANGES,
+  type ProgressMessage,
   type Rumor,
   type Status,
   splitReply,
@@ -491,6 +492,12 @@ export class PeersterLink extends Link implements Timer {
   requestCheckpoint(): void {
     this.activate();
     this.checkpointAt = this.parts.context.now;
+  }
+
+  /** Asks what the neighbor has received and saved (X26), behind the queued rumors that the window allows. */
+  sendQuery(number: number, progress: ProgressMessage): void {
+    this.flush();
+    this.parts.context.outbox.send({ kind: 'checkpoint', number, entries: [], progress }, this.peer);
   }
 
   /** Time after which a checkpoint counts as unanswered, in milliseconds. */
