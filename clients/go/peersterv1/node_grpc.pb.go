@@ -106,6 +106,7 @@ type NodeServiceClient interface {
 	//
 	// If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
 	// the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+	// While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
 	// the call waits for that route until its deadline.
 	//
@@ -127,7 +128,7 @@ type NodeServiceClient interface {
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
 	//   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
 	//     timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-	//     `backlogCount`, `retryAfterSeconds`.
+	//     `backlogCount` or `destination`, and `retryAfterSeconds`.
 	//   - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
 	//     when the stop began, the error has the metadata `replicaCount` and `id`.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
@@ -773,6 +774,7 @@ type NodeServiceServer interface {
 	//
 	// If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
 	// the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+	// While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
 	// the call waits for that route until its deadline.
 	//
@@ -794,7 +796,7 @@ type NodeServiceServer interface {
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
 	//   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
 	//     timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-	//     `backlogCount`, `retryAfterSeconds`.
+	//     `backlogCount` or `destination`, and `retryAfterSeconds`.
 	//   - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
 	//     when the stop began, the error has the metadata `replicaCount` and `id`.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer

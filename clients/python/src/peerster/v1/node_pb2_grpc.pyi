@@ -81,6 +81,7 @@ class NodeServiceStub:
 
     If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
     the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+    While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
     In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
     the call waits for that route until its deadline.
 
@@ -102,7 +103,7 @@ class NodeServiceStub:
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
     - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
       timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-      `backlogCount`, `retryAfterSeconds`.
+      `backlogCount` or `destination`, and `retryAfterSeconds`.
     - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
       when the stop began, the error has the metadata `replicaCount` and `id`.
     - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
@@ -540,6 +541,7 @@ class NodeServiceAsyncStub:
 
     If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
     the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+    While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
     In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
     the call waits for that route until its deadline.
 
@@ -561,7 +563,7 @@ class NodeServiceAsyncStub:
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
     - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
       timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-      `backlogCount`, `retryAfterSeconds`.
+      `backlogCount` or `destination`, and `retryAfterSeconds`.
     - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
       when the stop began, the error has the metadata `replicaCount` and `id`.
     - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
@@ -1003,6 +1005,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
         the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+        While 256 private messages or 448 KiB to the destination are unacknowledged, the call waits as for a full backlog.
         In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
         the call waits for that route until its deadline.
 
@@ -1024,7 +1027,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
         - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
           timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
-          `backlogCount`, `retryAfterSeconds`.
+          `backlogCount` or `destination`, and `retryAfterSeconds`.
         - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
           when the stop began, the error has the metadata `replicaCount` and `id`.
         - DEADLINE_EXCEEDED (TIMED_OUT): The node did not become ready or finish its route discovery in time, or fewer
