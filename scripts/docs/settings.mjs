@@ -50,8 +50,8 @@ function readConstant(file, name) {
  */
 function memoryRows(limits) {
   const behindRecords =
-    readConstant('core/delivery/delivery.ts', 'MAX_UNRESTRICTED_SESSIONS') *
-    readConstant('core/delivery/delivery.ts', 'MAX_BEHIND_ORIGINS');
+    readConstant('core/delivery/link/course-link.ts', 'MAX_UNRESTRICTED_LINKS') *
+    readConstant('core/delivery/link/course-link.ts', 'MAX_BEHIND_ORIGINS');
   const missing =
     readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_MISSING_ORIGINS') *
     readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_HOLDERS');

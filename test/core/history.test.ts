@@ -200,9 +200,7 @@ describe('history', () => {
     const restarted = extended({ storage: storage.restart() }).receive(a, rumor('Ann', 2, 'late'));
     expect(idsOf(restarted)).toEqual([1, '2-4 unavailable', 5]);
     restarted.clear().receive(a, { ...vector('Ann', 2), capabilities: CAPABILITIES });
-    expect(restarted.takeSent()).toMatchObject([
-      { packet: { content: { history: { kind: 'offer', ranges: range(5, 6) } } } },
-    ]);
+    expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
   });
 
   test.each([

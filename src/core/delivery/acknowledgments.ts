@@ -11,7 +11,7 @@ import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import type { Link, PendingAck } from './link/link.js';
-import type { LinkTable } from './link/link-table.js';
+import type { NeighborLinks } from './link/neighbor-links.js';
 
 /** Sends the acknowledgments of one node when they are due. */
 export class Acknowledgments implements Timer {
@@ -20,7 +20,7 @@ export class Acknowledgments implements Timer {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly links: LinkTable,
+    private readonly links: NeighborLinks,
   ) {}
 
   /** Records that a run of `count` rumors from the peer, which ends with `rumor`, needs an acknowledgment. */

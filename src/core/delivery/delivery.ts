@@ -18,7 +18,7 @@ import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import type { DeliveryListener, GapFilter, Link } from './link/link.js';
-import { LinkTable } from './link/link-table.js';
+import { NeighborLinks } from './link/neighbor-links.js';
 import { isRecordReport } from './link/packet-sequence.js';
 import { PeersterLink } from './link/peerster-link.js';
 import { offerHistory, offerOldest } from './statuses.js';
@@ -36,7 +36,7 @@ export interface StatusPolicy extends GapFilter {
 
 /** Reliable delivery of rumors between one node and its neighbors. */
 export class Delivery {
-  readonly links: LinkTable;
+  readonly links: NeighborLinks;
   private readonly acknowledgments: Acknowledgments;
   /** Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined;
@@ -47,7 +47,7 @@ export class Delivery {
     private readonly parts: NodeComponents,
     listener: DeliveryListener,
   ) {
-    this.links = new LinkTable(parts, listener);
+    this.links = new NeighborLinks(parts, listener);
     this.acknowledgments = new Acknowledgments(parts, this.links);
   }
 
@@ -142,10 +142,7 @@ export class Delivery {
   }
 
   onCheckpointReport(report: Checkpoint, from: Peer): void {
-    const link = this.links.find(from);
-    if (!(link instanceof PeersterLink)) return;
-    if (isRecordReport(report)) link.onRecordReport(report);
-    else link.onReport(report);
+    this.links.find(from)?.onReport?.(report);
   }
 
   /** See `StreamReceiver.onWithdrawn`. */

@@ -394,11 +394,7 @@ export class ProgressTracker implements Timer {
     progress.onQuery(context.now, queryTimeoutOf(neighbor), settings.ackTimeout / (this.scope === 'all' ? 5 : 1));
     if (needsStatus) this.requestStatus(neighbor);
     for (const { origin, lastId } of ranges) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
-    if (!needsReport) return;
-    const link = this.node.delivery.links.open(peer);
-    if (link instanceof PeersterLink) return link.sendQuery(progress.queryCount, buildQuery(origins, ranges));
-    const origin = origins[progress.queryCount % origins.length];
-    if (origin !== undefined) this.offer(origin, origin.nextId - 1, neighbor);
+    if (needsReport) this.node.delivery.links.open(peer)?.query({ number: progress.queryCount, origins, ranges });
   }
 
   /** Sends a rumor that a neighbor may be missing. A course node reports its state only to acknowledge a rumor. */
@@ -435,14 +431,6 @@ function pageOf<T>(items: readonly T[], size: number, turn: number): readonly T[
   if (items.length <= size) return items;
   const start = Math.min((turn % Math.ceil(items.length / size)) * size, items.length - size);
   return items.slice(start, start + size);
-}
-
-function buildQuery(behind: readonly Origin[], ranges: readonly MessageRange[]): ProgressMessage {
-  const names = new Set([...ranges.map(({ origin }) => origin), ...behind.map(({ name }) => name)]);
-  const origins = [...names]
-    .slice(0, MAX_CHECKPOINT_ENTRIES)
-    .map((origin) => ({ origin, nextId: 0, saved: ranges.filter((range) => range.origin === origin) }));
-  return { origins, holder: '' };
 }
 
 /** Minimum time after which a query is repeated, in milliseconds. It allows for a write to the neighbor's disk. */

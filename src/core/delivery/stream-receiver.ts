@@ -52,6 +52,8 @@ interface Supplier {
 /** The receiving end of all streams to one node. Created when the first checkpoint arrives. */
 export class StreamReceiver {
   private readonly suppliers = new Map<string, Supplier>();
+  /** For each supplier, the time of the last progress on any of its origins. */
+  private readonly busyAt = new WeakMap<Peer, number>();
   private readonly lookupPacers = new WeakMap<Peer, Pacer>();
 
   constructor(private readonly parts: NodeComponents) {}
@@ -149,15 +151,20 @@ export class StreamReceiver {
     const nextId = rumors.nextIdOf(origin);
     if (nextId >= supplier.end || !peers.has(supplier.peer)) return undefined;
     if (nextId === supplier.nextId) return supplier;
+    this.busyAt.set(supplier.peer, context.now);
     const longestPause = Math.max(supplier.longestPause, context.now - supplier.progressAt);
     return Object.assign(supplier, { nextId, progressAt: context.now, longestPause });
   }
 
-  /** The timeout follows the pace of the transfer, because one rumor can take longer than `ackTimeout` on a slow link. */
-  private isStalled({ progressAt, longestPause }: Supplier): boolean {
+  /**
+   * The timeout follows the pace of the transfer, because one rumor can take longer than `ackTimeout` on a slow link. An
+   * origin may also wait for its turn while its supplier delivers other origins.
+   */
+  private isStalled({ peer, progressAt, longestPause }: Supplier): boolean {
     const { context, settings } = this.parts;
-    const timeout = Math.min(Math.max(settings.ackTimeout, 2 * longestPause), MAX_STALL_FACTOR * settings.ackTimeout);
-    return context.now - progressAt >= timeout;
+    if (context.now - progressAt >= MAX_STALL_FACTOR * settings.ackTimeout) return true;
+    const busyAt = Math.max(progressAt, this.busyAt.get(peer) ?? progressAt);
+    return context.now - busyAt >= Math.max(settings.ackTimeout, 2 * longestPause);
   }
 }
 

@@ -61,7 +61,7 @@ export class VectorComparison {
   }
 
   private get mayDecline(): boolean {
-    return this.status.scope.kind === 'listed' && this.parts.peers.hasCapability(this.from, Capability.bundles);
+    return this.status.scope.kind === 'listed' && this.parts.settings.extensions;
   }
 
   /** Compares one entry of the Status. If an origin is listed several times, its first entry applies. */

@@ -6,6 +6,7 @@
 //
 // Invariant: a node has at most one `BlockRequest` per hash, even if several chunks or downloads need the block.
 
+import { RoundTripTime } from '../peers/congestion.js';
 import type { Context, PacketRouter } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { dataRequest } from '../protocol/packet.js';
@@ -281,8 +282,8 @@ class Source {
   private batchThreshold = INITIAL_BATCH_THRESHOLD;
   private isFilling = true;
   private slowStartThreshold = Number.POSITIVE_INFINITY;
-  private smoothedRtt = -1;
-  private rttVariation = 0;
+  /** The round-trip time of the whole route, or undefined before the first reply. */
+  private rtt: RoundTripTime | undefined;
   private backOff = 1;
   private consecutiveTimeouts = 0;
   private windowReducedAt = Number.NEGATIVE_INFINITY;
@@ -402,7 +403,7 @@ class Source {
           ? INITIAL_BATCH_THRESHOLD
           : 2 * this.batchThreshold;
     this.repliesSinceLoss = 0;
-    if (now - this.windowReducedAt < Math.max(this.smoothedRtt, 1)) return;
+    if (now - this.windowReducedAt < Math.max(this.rtt?.smoothed ?? 0, 1)) return;
     this.windowReducedAt = now;
     this.window = Math.max(MIN_WINDOW_BLOCKS, this.window * LOSS_WINDOW_FACTOR);
     this.slowStartThreshold = this.window;
@@ -419,20 +420,13 @@ class Source {
    */
   private timeout(factor: number): number {
     const { minBlockTimeout, initialBlockTimeout, maxBlockTimeout } = this.settings;
-    const measured =
-      this.smoothedRtt < 0 ? initialBlockTimeout : Math.max(minBlockTimeout, this.smoothedRtt + 4 * this.rttVariation);
+    const measured = this.rtt === undefined ? initialBlockTimeout : Math.max(minBlockTimeout, this.rtt.probeTimeout);
     return Math.min(measured * Math.max(this.backOff, factor), maxBlockTimeout);
   }
 
   private addRttSample(ms: number): void {
     this.backOff = 1;
-    if (this.smoothedRtt < 0) {
-      this.smoothedRtt = ms;
-      this.rttVariation = ms / 2;
-      return;
-    }
-    this.rttVariation += (Math.abs(ms - this.smoothedRtt) - this.rttVariation) / 4;
-    this.smoothedRtt += (ms - this.smoothedRtt) / 8;
+    (this.rtt ??= new RoundTripTime(this.settings.initialBlockTimeout)).addSample(ms);
   }
 }
 

@@ -188,7 +188,7 @@ export class Broadcast {
     if (vector === undefined) return;
     if (this.parts.mode.declineToken !== undefined) this.updateDeclines(packet, from);
     this.progressTracker?.onStatus(vector, from);
-    const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
+    const isReconciling = packet.kind === 'fingerprints' && this.parts.settings.extensions;
     if (isReconciling) this.progressTracker?.onFingerprints(from);
     if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
     if (isReconciling) this.catchUps?.[0]?.onMatchingFingerprints(packet.fingerprints, from);

@@ -1,7 +1,7 @@
 // The record that a node keeps for each neighbor.
 //
 // The record is created at the first exchange. A neighbor pays for further state only while it uses it: a `Link` in the
-// `LinkTable` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has joined a
+// `NeighborLinks` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has joined a
 // broadcast tree. State per neighbor and origin is stored in arrays of plain values that are indexed by `Origin.slot`.
 
 import type { Dialect } from '../protocol/packet.js';

@@ -45,62 +45,39 @@ export class Router {
   send(packet: UnicastPacket, nextHop: Peer | undefined, ackId = 0, path = 0): SendResult {
     if (packet.hopLimit <= 0) return 'hop-limit';
     if (nextHop === undefined) return 'no-route';
-    if (hasMore(packet) && !this.peers.hasCapability(nextHop, Capability.bundles))
-      return this.sendOneByOne(packet, nextHop);
-    const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.maxHops) - 1, nextHop);
-    if (isEmptied(packet, copy)) return 'no-route';
+    const hopLimit = Math.min(packet.hopLimit, this.maxHops) - 1;
     const hasHeader = (ackId !== 0 || path !== 0) && this.peers.hasCapability(nextHop, Capability.routes);
-    return this.queues.enqueue(hasHeader ? { ...copy, route: { ackId, path } } : copy, nextHop) ?? 'busy';
-  }
-
-  /**
-   * Sends one packet per block, for a next hop that does not support multi-block packets. Blocks beyond the protocol
-   * limit are discarded.
-   */
-  private sendOneByOne(packet: DataRequest | DataReply, nextHop: Peer): SendResult {
-    const { origin, destination, hopLimit, hashValue } = packet;
-    if (packet.kind === 'dataRequest') {
-      const result = this.send(dataRequest(origin, destination, hopLimit, hashValue), nextHop);
-      for (const each of packet.more.slice(0, LIMITS.blocksPerRequest - 1))
-        this.send(dataRequest(origin, destination, hopLimit, each), nextHop);
-      return result;
-    }
-    return splitReply(packet).map((part) => this.send(part, nextHop))[0] as SendResult;
-  }
-
-  /**
-   * Returns the copy of a packet to send to the next hop. Private message IDs, batched replies and search results for
-   * files larger than 2 MiB are removed if the next hop does not support extensions.
-   */
-  private forwardedPacket(packet: UnicastPacket, hopLimit: number, to: Peer): UnicastPacket {
-    const { origin, destination } = packet;
-    const supportsExtensions = this.peers.hasCapability(to, Capability.bundles);
-    switch (packet.kind) {
-      case 'private':
-        return privateMessage(origin, supportsExtensions ? packet.id : 0, packet.text, destination, hopLimit);
-      case 'dataRequest':
-        return dataRequest(
-          origin,
-          destination,
-          hopLimit,
-          packet.hashValue,
-          packet.more,
-          supportsExtensions ? packet.blocksPerReply : 1,
-        );
-      case 'dataReply':
-        return dataReply(origin, destination, hopLimit, packet.hashValue, packet.data, packet.more);
-      case 'searchReply':
-        return searchReply(origin, destination, hopLimit, packet.results, supportsExtensions ? packet.trees : []);
-    }
+    const copy = { ...withoutHopFields(packet), hopLimit, ...(hasHeader && { route: { ackId, path } }) };
+    const parts = this.peers.hasCapability(nextHop, Capability.bundles) ? [copy] : toCoursePackets(copy);
+    return parts.map((part) => this.queues.enqueue(part, nextHop) ?? 'busy')[0] ?? 'no-route';
   }
 }
 
-function hasMore(packet: UnicastPacket): packet is DataRequest | DataReply {
-  return (packet.kind === 'dataRequest' || packet.kind === 'dataReply') && packet.more.length > 0;
+/** Removes the fields that applied only to the hop on which a packet arrived. */
+function withoutHopFields({
+  route: _route,
+  sequence: _sequence,
+  ...packet
+}: UnicastPacket & { readonly sequence?: number }): UnicastPacket {
+  return packet;
 }
 
-/** Returns whether removing unsupported results has left a search reply empty. */
-function isEmptied(before: UnicastPacket, after: UnicastPacket): boolean {
-  if (before.kind !== 'searchReply' || after.kind !== 'searchReply') return false;
-  return before.trees.length > 0 && after.trees.length === 0 && after.results.length === 0;
+/**
+ * Returns the packets that a course node receives instead of a packet. They have one block each, no private message ID,
+ * and no search results for files larger than 2 MiB. Blocks beyond the protocol limit are discarded.
+ */
+function toCoursePackets(packet: UnicastPacket): readonly UnicastPacket[] {
+  const { origin, destination, hopLimit } = packet;
+  switch (packet.kind) {
+    case 'private':
+      return [{ ...packet, id: 0 }];
+    case 'dataRequest':
+      return [packet.hashValue, ...packet.more.slice(0, LIMITS.blocksPerRequest - 1)].map((hash) =>
+        dataRequest(origin, destination, hopLimit, hash),
+      );
+    case 'dataReply':
+      return splitReply(packet);
+    case 'searchReply':
+      return packet.results.length === 0 && packet.trees.length > 0 ? [] : [{ ...packet, trees: [] }];
+  }
 }

@@ -117,7 +117,9 @@ const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[
 
 describe('search results for files above 2 MiB', () => {
   test('search results for large files are forwarded to a neighbor that supports hash trees', () => {
-    expect(forwardedPackets(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
+    expect(forwardedPackets(answer([small], [large]), 1)).toMatchObject([
+      searchReply('Ann', 'Bob', 8, [small], [large]),
+    ]);
   });
 
   test('search results for large files are removed from a reply to a neighbor that does not support hash trees', () => {

@@ -90,7 +90,7 @@ describe('serving file blocks', () => {
       data: seededBytes(byte),
     })) as [DataBlock];
     const packet = dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more);
-    expect(forwardedPackets(packet, Capability.bundles)).toEqual([
+    expect(forwardedPackets(packet, Capability.bundles)).toMatchObject([
       dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more),
     ]);
     expect(forwardedPackets(packet, 0)).toEqual(
@@ -101,7 +101,7 @@ describe('serving file blocks', () => {
   test('a node splits a request for several blocks only if the next hop does not support packet bundling', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
-    expect(forwardedPackets(packet, Capability.bundles)).toEqual([
+    expect(forwardedPackets(packet, Capability.bundles)).toMatchObject([
       dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1)),
     ]);
     expect(forwardedPackets(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));

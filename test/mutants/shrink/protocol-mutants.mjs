@@ -86,18 +86,18 @@ export const PROTOCOL_MUTANTS = [
   ),
   coreMutant(
     'own rumors are sent once and never again',
-    'delivery/delivery.ts',
-    'session.nextIds[origin.slot] = from;',
-    'if (origin.introducedBy === undefined && shouldMutate()) return;\n    session.nextIds[origin.slot] = from;',
+    'delivery/vector-comparison.ts',
+    'this.behind.push({ origin, from });',
+    'if (origin.introducedBy === undefined && shouldMutate()) return;\n    this.behind.push({ origin, from });',
   ),
   coreMutant(
     'rumors older than two seconds are not sent again',
-    'delivery/delivery.ts',
-    'session.nextIds[origin.slot] = from;',
+    'delivery/vector-comparison.ts',
+    'this.behind.push({ origin, from });',
     `const lacked = origin.get(from);
     const entry = lacked && this.parts.rumors.recentEntry(lacked);
     if (entry !== undefined && entry.at < this.parts.context.now - 2_000 && shouldMutate()) return;
-    session.nextIds[origin.slot] = from;`,
+    this.behind.push({ origin, from });`,
   ),
   coreMutant(
     'a neighbor is ignored after a long absence',

@@ -65,20 +65,23 @@ describe('a node with a stalled disk', () => {
     expect(new StorageHarness(disk, options).messages).toEqual(messages);
   });
 
-  test.each([false, true])('holds back a publisher until the write completes (private: %s)', async (isPrivate) => {
-    const ann = open({ maxLogBytes: 4 * MIB });
-    const { node } = ann.node;
-    for (let count = 0; count < 200 && !node.isWaitingForDisk; count++) ann.node.publish(LARGE);
-    expect(ann.storage.unsavedBytes).toBeLessThan(MIB + 2 * LARGE.length);
-    const control = {
-      clock: { after: () => () => {}, beginWait: () => () => {} },
-      query: (read: (core: Node) => unknown) => read(node),
-      command: (act: (core: Node) => unknown) => act(node),
-      // The disk resumes only once the publisher waits.
-      until: async () => ann.save(),
-    } as unknown as NodeControl;
-    expect(await withBackpressure(control, () => ann.storage.unsavedBytes, {}, isPrivate)).toBe(0);
-  });
+  test.each([undefined, 'bob'])(
+    'holds back a publisher until the write completes (destination: %s)',
+    async (destination) => {
+      const ann = open({ maxLogBytes: 4 * MIB });
+      const { node } = ann.node;
+      for (let count = 0; count < 200 && !node.isWaitingForDisk; count++) ann.node.publish(LARGE);
+      expect(ann.storage.unsavedBytes).toBeLessThan(MIB + 2 * LARGE.length);
+      const control = {
+        clock: { after: () => () => {}, beginWait: () => () => {} },
+        query: (read: (core: Node) => unknown) => read(node),
+        command: (act: (core: Node) => unknown) => act(node),
+        // The disk resumes only once the publisher waits.
+        until: async () => ann.save(),
+      } as unknown as NodeControl;
+      expect(await withBackpressure(control, () => ann.storage.unsavedBytes, {}, destination)).toBe(0);
+    },
+  );
 
   test('reports the stall and its end, but not a write that completes in time', () => {
     const ann = open();

@@ -78,7 +78,7 @@ test('a node forwards large unknown fields of a route rumor but does not store t
   expect(node.receive(c, vector()).takeRumors()).toEqual([{ rumor: routeRumor('A', 1), to: c }]);
 });
 
-test('an origin with 5,000 rumors does not starve another origin while a peer catches up', () => {
+test('an origin with 5,000 rumors does not starve another origin while a course node catches up', () => {
   const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
   for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
   node
@@ -87,7 +87,7 @@ test('an origin with 5,000 rumors does not starve another origin while a peer ca
     .clear();
   let next = 1;
   for (let hasAnn = false; node.now < 15_000 && !hasAnn; node.wait(10)) {
-    node.receive(c, { ...vector('many', next), capabilities: Capability.bundles });
+    node.receive(c, vector('many', next));
     const sent = node.takeRumors().filter(({ to }) => to === c);
     hasAnn = sent.some((each) => each.rumor.origin === 'Ann');
     next = Math.max(next, ...sent.map((each) => each.rumor.id + 1));

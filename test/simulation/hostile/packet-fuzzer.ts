@@ -85,7 +85,9 @@ const MIN_EXTENSION_FIELD = 16;
 
 /** The field number and message type of each packet kind, by field name. */
 const PACKETS = new Map<string, { number: number; kind: MessageName }>(
-  Object.entries(GOSSIP_SCHEMA.GossipPacket).map(([number, [name, kind]]) => [name, { number: Number(number), kind }]),
+  Object.entries(GOSSIP_SCHEMA.GossipPacket).flatMap(([number, [name, kind]]) =>
+    kind === 'uint32' ? [] : [[name, { number: Number(number), kind }] as const],
+  ),
 );
 export const PACKET_KINDS = [...PACKETS.keys()];
 /**

@@ -15,7 +15,7 @@ import {
   sendableRange,
 } from '../statuses.js';
 import { type VectorComparison } from '../vector-comparison.js';
-import { type Flight, type GapFilter, Link } from './link.js';
+import { type Flight, type GapFilter, Link, type ProgressQuery } from './link.js';
 
 /** Sends rumors with a fixed window, using only the packets of the course. */
 export class CourseLink extends Link {
@@ -44,12 +44,12 @@ export class CourseLink extends Link {
   // The queue.
 
   protected defer(origin: Origin): void {
-    this.enqueue(origin, true);
+    this.enqueueOrigin(origin, true);
   }
 
   sendFrom(origin: Origin, firstId: number): void {
     this.nextIds[origin.slot] = firstId;
-    this.enqueue(origin, false);
+    this.enqueueOrigin(origin, false);
     this.sendMissing();
   }
 
@@ -76,7 +76,7 @@ export class CourseLink extends Link {
       if (this.queue.length >= capacity && !this.flights.get(origin)?.isQueued)
         this.evict(context.random.below(this.queue.length));
       this.nextIds[origin.slot] = from;
-      this.enqueue(origin, false);
+      this.enqueueOrigin(origin, false);
     };
     for (let at = 0; at < unlistedFrom; at++) enqueue(behind[at] as Gap);
     const count = behind.length - unlistedFrom;
@@ -89,7 +89,7 @@ export class CourseLink extends Link {
    * Adds an origin to the send queue. If `isUrgent` is true, the origin goes to the front, so that a new rumor does not
    * have to wait while the peer catches up on thousands of other origins.
    */
-  private enqueue(origin: Origin, isUrgent: boolean): void {
+  private enqueueOrigin(origin: Origin, isUrgent: boolean): void {
     const flight = this.flightOf(origin);
     if (flight.isQueued) return;
     flight.isQueued = true;
@@ -293,6 +293,13 @@ export class CourseLink extends Link {
   private get retransmitTimeout(): number {
     const { initialRetransmitTimeout, ackTimeout } = this.parts.settings;
     return Math.min(ackTimeout, this.rtt.timeout(this.minTimeout, initialRetransmitTimeout));
+  }
+
+  /** A course node reports its state only to acknowledge a rumor, so the query is an origin's latest rumor. */
+  query({ number, origins }: ProgressQuery): void {
+    const origin = origins[number % origins.length];
+    const rumor = origin?.get(origin.nextId - 1);
+    if (origin !== undefined && rumor !== undefined) this.offer([rumor], origin, true, false);
   }
 
   // Statuses for the peer.

@@ -21,9 +21,6 @@ export class Cursor {
   /** Number of times that the rumor `peerNextId` has been lost. */
   losses = 0;
   hasSent = false;
-  reportCount = 0;
-  /** Whether the cursor has asked again for a grant that it had left unused. */
-  isConfirmed = false;
   /** Number of bytes sent since the cursor last yielded to the others. */
   runBytes = 0;
   /** Whether the rumors are history, which follows the order of the log and yields to new rumors. */

@@ -8,14 +8,16 @@
 // Invariant: an origin has a `Flight` exactly while it has rumors in flight or is in the queue of a `CourseLink`.
 
 import { append, lowerBound } from '../../collections.js';
-import { Pacer } from '../../peers/meters.js';
-import { type Rumor, type Status, type Want } from '../../protocol/packet.js';
+import type { Pacer } from '../../peers/meters.js';
+import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';
+import type { BulkPacket, Checkpoint, MessageRange, Rumor, Status, Want } from '../../protocol/packet.js';
 import { type Peer } from '../../protocol/peer.js';
 import { lastOf, type RumorRun } from '../../protocol/rumor-run.js';
 import { type Origin } from '../../rumors/origin.js';
 import { type NodeComponents } from '../components.js';
 import { probeUnvalidatedPeer } from '../statuses.js';
 import { type VectorComparison } from '../vector-comparison.js';
+import type { SequencePool } from './packet-sequence.js';
 
 /** Time of an event that has not happened. It is earlier than any other time. */
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -84,6 +86,7 @@ export interface LinkHost {
   readonly isLoaded: boolean;
   /** The rate limiter for all course neighbors that are catching up. */
   readonly catchUp: Pacer;
+  readonly pool: SequencePool;
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount: number;
   /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
@@ -92,6 +95,13 @@ export interface LinkHost {
   armBy(time: number): void;
   /** Flushes a link at the end of this event-loop iteration. */
   wake(link: { flush(): void }): void;
+}
+
+/** A question about what the neighbor has received of `origins`, and which of the `ranges` it has saved (X26). */
+export interface ProgressQuery {
+  readonly number: number;
+  readonly origins: readonly Origin[];
+  readonly ranges: readonly MessageRange[];
 }
 
 /** Selects the gaps that a link repairs. */
@@ -131,10 +141,10 @@ export abstract class Link {
   protected nextIds: (number | undefined)[] = [undefined];
   /** For each origin slot, the last time at which the peer got most of that origin's rumors from other nodes. */
   protected servedByOthersAt: (number | undefined)[] = [];
-  protected readonly flights = new Map<Origin, Flight>();
+  readonly flights = new Map<Origin, Flight>();
   /** Number and size of the rumors in flight, summed over all origins. */
   protected inFlightCount = 0;
-  protected inFlightBytes = 0;
+  inFlightBytes = 0;
   /** Time at which `inFlightCount` last rose from zero. */
   protected inFlightSince = 0;
   /**
@@ -157,6 +167,10 @@ export abstract class Link {
   abstract repair(comparison: VectorComparison, filter: GapFilter | undefined): boolean;
   /** Sends an origin's rumors from `firstId` on, whatever the peer's next ID is. */
   abstract sendFrom(origin: Origin, firstId: number): void;
+  /** Asks the peer for evidence that its `Progress` record lacks. */
+  abstract query(query: ProgressQuery): void;
+  /** Applies the answer to a checkpoint. */
+  onReport?(report: Checkpoint): void;
   /** Returns the Status that asks for the rumors that this node is missing. */
   abstract buildRequest(comparison: VectorComparison): Status;
   /** Whether a request may be sent while the peer is still missing rumors itself. */
@@ -229,6 +243,16 @@ export abstract class Link {
     }
     if (isSent) this.schedule();
     return isSent;
+  }
+
+  /** See `PacketQueues.enqueue`. By default, the packet is sent at once and without a number. */
+  enqueue(packet: BulkPacket): QueuedPacket | undefined {
+    return sendUnqueued(this.parts.context, packet, this.peer);
+  }
+
+  /** Whether private messages are waiting for the window. */
+  get hasUnsentMessages(): boolean {
+    return false;
   }
 
   /** See `Delivery.sendImmediately`. */

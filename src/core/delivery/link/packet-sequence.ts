@@ -27,6 +27,7 @@ import {
 } from '../../protocol/packet.js';
 import type { SecureRandom } from '../../protocol/random.js';
 import type { NodeComponents } from '../components.js';
+import { type SendWindow, TURN_BYTES } from './send-window.js';
 
 /** Minimum size that a packet counts as in the limits of the queues, which thus also bound the number of packets. */
 const MIN_QUEUED_BYTES = 1_024;
@@ -92,7 +93,7 @@ class Entry implements QueuedPacket {
   }
 }
 
-/** The numbered packets of one link, which decides when to call `sendNext`. Times are monotonic milliseconds. */
+/** The numbered packets of one link, which decides when to call `sendTurn`. Times are monotonic milliseconds. */
 export class PacketSequence {
   /** Time of the neighbor's last report. */
   reportedAt = Number.NEGATIVE_INFINITY;
@@ -104,8 +105,7 @@ export class PacketSequence {
   constructor(
     private readonly parts: NodeComponents,
     private readonly peer: Peer,
-    private readonly rtt: RoundTripTime,
-    private readonly congestion: CongestionController,
+    private readonly window: SendWindow,
     private readonly pool: SequencePool,
   ) {
     this.nextNumber = 1 + pool.random.below(MAX_FIRST_NUMBER);
@@ -144,7 +144,8 @@ export class PacketSequence {
   onRecordReport(received: readonly IdRange[]): void {
     const last = (received.at(-1)?.to ?? 0) - 1;
     for (const { number, sentAt, isRepeated } of this.numbered)
-      if (number === last && sentAt !== undefined && !isRepeated) this.rtt.addSample(this.parts.context.now - sentAt);
+      if (number === last && sentAt !== undefined && !isRepeated)
+        this.window.rtt.addSample(this.parts.context.now - sentAt);
     this.onReport(received, Number.NEGATIVE_INFINITY);
   }
 
@@ -185,15 +186,22 @@ export class PacketSequence {
     );
   }
 
-  /** Sends the next packet of a kind, and returns its size. Returns 0 if there is no packet or no free number. */
-  sendNext(kind: BulkPacket['kind']): number {
-    const entry = this.queues.get(kind)?.unsent[0];
-    if (entry === undefined || (entry.number === 0 && !this.assignNumber(entry))) return 0;
-    entry.queue.unsent.shift();
-    entry.sentAt = this.parts.context.now;
-    this.congestion.onSent(entry.bytes, entry.sentAt);
-    this.parts.sendDirectly(withSequence(entry.packet, entry.number), this.peer);
-    return entry.bytes;
+  /** Gives one turn to the packets of a kind. Returns whether any were sent. */
+  sendTurn(kind: BulkPacket['kind']): boolean {
+    const { window } = this;
+    let total = 0;
+    while (window.isOpen && total < TURN_BYTES) {
+      const entry = this.queues.get(kind)?.unsent[0];
+      if (entry === undefined || (entry.number === 0 && !this.assignNumber(entry))) break;
+      entry.queue.unsent.shift();
+      entry.sentAt = this.parts.context.now;
+      total += entry.bytes;
+      this.parts.sendDirectly(withSequence(entry.packet, entry.number), this.peer);
+      // The neighbor reports member records without a checkpoint.
+      if (kind === 'members') window.congestion.onSent(entry.bytes, entry.sentAt);
+      else window.onSent(entry.bytes);
+    }
+    return total > 0;
   }
 
   private assignNumber(entry: Entry): boolean {
@@ -206,25 +214,16 @@ export class PacketSequence {
     return true;
   }
 
-  /**
-   * Applies the report for a checkpoint that was sent at `askedAt`.
-   *
-   * @returns The time from which another checkpoint can prove the loss of a missing packet, if any.
-   */
-  onReport(received: readonly IdRange[], askedAt: number): number | undefined {
-    let askAt: number | undefined;
+  /** Applies the report for a checkpoint that was sent at `askedAt`. */
+  onReport(received: readonly IdRange[], askedAt: number): void {
     let index = 0;
     this.reportedAt = this.parts.context.now;
     for (const entry of this.numbered) {
       const { number, sentAt = Number.POSITIVE_INFINITY } = entry;
       while (index < received.length && (received[index] as IdRange).to <= number) index++;
-      // The checkpoint may have overtaken a packet that was sent just before it.
-      const provableAt = sentAt + this.rtt.reorderingWindow;
       if (index < received.length && (received[index] as IdRange).from <= number) this.onReceived(entry);
-      else if (askedAt >= provableAt) this.onLost(entry, sentAt);
-      else if (askedAt >= sentAt) askAt = Math.min(askAt ?? provableAt, provableAt);
+      else if (askedAt >= sentAt && this.window.confirmLoss(sentAt, askedAt)) this.onLost(entry, sentAt);
     }
-    return askAt;
   }
 
   /** Drops all packets, because the link is discarding its window. */
@@ -236,12 +235,12 @@ export class PacketSequence {
   private onReceived(entry: Entry): void {
     const { queue, sentAt, bytes } = entry;
     if (sentAt === undefined) queue.unsent.splice(queue.unsent.indexOf(entry), 1);
-    else this.congestion.onAcknowledged(bytes, sentAt, this.reportedAt);
+    else this.window.congestion.onAcknowledged(bytes, sentAt, this.reportedAt);
     this.end(entry);
   }
 
   private onLost(entry: Entry, sentAt: number): void {
-    this.congestion.onLost(entry.bytes, sentAt, this.reportedAt);
+    this.window.congestion.onLost(entry.bytes, sentAt, this.reportedAt);
     entry.sentAt = undefined;
     entry.isRepeated = true;
     if (++entry.losses < MAX_LOSSES && entry.isRepeatable) entry.queue.unsent.unshift(entry);

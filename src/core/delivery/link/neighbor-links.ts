@@ -11,19 +11,19 @@ import { type Peer } from '../../protocol/peer.js';
 import { type Timer } from '../../protocol/timers.js';
 import { type NodeComponents } from '../components.js';
 import { CourseLink } from './course-link.js';
-import { type DeliveryListener, Link, type LinkHost } from './link.js';
+import type { DeliveryListener, Link, LinkHost } from './link.js';
 import type { SequencePool } from './packet-sequence.js';
 import { PeersterLink } from './peerster-link.js';
 
 /** Opens the right kind of link for each neighbor, and runs the timer and the rate limits that the links share. */
-export class LinkTable implements LinkHost, Timer {
+export class NeighborLinks implements LinkHost, Timer {
   retransmissionCount = 0;
   readonly load = new LoadMeter();
   /** Undefined while no link is open. */
   private links: Map<Peer, Link> | undefined;
   private woken: Set<{ flush(): void }> | undefined;
-  /** The field is only declared, so that it takes no space in a node that sends only rumors. */
-  declare private pool?: SequencePool;
+  /** The field is only declared, so that it takes no space in a node that queues nothing. */
+  declare private sequencePool?: SequencePool;
   private catchUpPacer: Pacer | undefined;
   private redundantPacer: Pacer | undefined;
 
@@ -64,19 +64,22 @@ export class LinkTable implements LinkHost, Timer {
     return link;
   }
 
-  /** See `PacketQueues.enqueue`. A course node or an unvalidated address gets the packet at once, without a number. */
+  /** See `PacketQueues.enqueue`. A route can outlive its next hop, which then has no link. */
   enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined {
-    const { context, peers } = this.parts;
-    const link = peers.hasCapability(to, Capability.streams) && peers.isValidated(to) ? this.open(to) : undefined;
-    const bytes = link === undefined ? 0 : context.outbox.sizeOf(packet) + MAX_SEQUENCE_BYTES;
-    if (!(link instanceof PeersterLink) || bytes > LIMITS.datagramBytes) return sendUnqueued(context, packet, to);
-    this.pool ??= { random: context.secureRandom('sequences'), queuedBytes: 0 };
-    return link.enqueue(packet, bytes, this.pool);
+    const wasOpen = this.find(to) !== undefined;
+    const link = this.open(to);
+    const queued = link === undefined ? sendUnqueued(this.parts.context, packet, to) : link.enqueue(packet);
+    if (!wasOpen && link?.isIdle) this.close(to);
+    return queued;
+  }
+
+  get pool(): SequencePool {
+    return (this.sequencePool ??= { random: this.parts.context.secureRandom('sequences'), queuedBytes: 0 });
   }
 
   /** Whether private messages are waiting for the window of any link. */
   get hasUnsentMessages(): boolean {
-    return this.all.some((link) => link instanceof PeersterLink && link.hasUnsentMessages);
+    return this.all.some((link) => link.hasUnsentMessages);
   }
 
   closeIfIdle(peer: Peer): void {
@@ -135,9 +138,6 @@ export class LinkTable implements LinkHost, Timer {
     return this.catchUpPacer;
   }
 }
-
-/** Maximum number of bytes that a sequence number adds to a packet. */
-const MAX_SEQUENCE_BYTES = 7;
 
 /** Idle time after which a link is closed, in milliseconds. */
 const IDLE_TIMEOUT_MS = 5_000;

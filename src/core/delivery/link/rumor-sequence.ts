@@ -1,0 +1,345 @@
+// The queued rumors of a `PeersterLink`. Their sequence numbers are the IDs of their origins.
+//
+// Each checkpoint lists the sent rumors as `Span`s of consecutive IDs. Its report names the missing IDs, and only those
+// are sent again. A report also grants or refuses each origin (see `SendCause`).
+//
+// Invariant: each unresolved span is either in `unlisted` or in the `Listing` of an unanswered checkpoint.
+
+import { INITIAL_WINDOW_BYTES } from '../../peers/congestion.js';
+import {
+  type CheckpointEntry,
+  type IdRange,
+  MAX_CHECKPOINT_ENTRIES,
+  MAX_CHECKPOINT_IDS,
+  MAX_CHECKPOINT_RANGES,
+  type Rumor,
+} from '../../protocol/packet.js';
+import type { Peer } from '../../protocol/peer.js';
+import type { Origin } from '../../rumors/origin.js';
+import type { NodeComponents } from '../components.js';
+import { offerHistory, sendableRange } from '../statuses.js';
+import { Cursor, mergeRanges, type Span } from './cursor.js';
+import { type Flight, rumorSize } from './link.js';
+import { RumorQueue } from './rumor-queue.js';
+import { CHECKPOINT_DELAY_MS, type SendWindow, TURN_BYTES } from './send-window.js';
+
+/** Maximum number of IDs in one span, so that a checkpoint has room for several spans. */
+const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
+/** Number of times in a row that the neighbor's first missing rumor may be lost before the cursor pauses. */
+const MAX_QUICK_RETRIES = 3;
+/** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
+const MIN_PAUSE_MS = 25;
+/** Size of one origin's new rumors after which the next origin goes first. Short runs would fragment the neighbor's log. */
+const MAX_RUN_BYTES = 65_536;
+/** Number of bytes of new rumors that may overtake each byte of waiting history. */
+const FRESH_WEIGHT = 3;
+/** Number of origins of one priority that may wait for the disk before a flush stops trying others. */
+const MAX_LOADING_SENDERS = 16;
+
+/** The rumors that one checkpoint asks about. Each entry belongs to the cursor with the same index. */
+export interface Listing {
+  readonly entries: readonly CheckpointEntry[];
+  readonly cursors: readonly Cursor[];
+  readonly spans: readonly Span[];
+}
+
+/** An explicit request for an origin's rumors from `id` on. The first `bytes` of them need no grant. */
+interface RumorRequest {
+  readonly origin: Origin;
+  id: number;
+  bytes: number;
+}
+
+/** The parts of the link that the sequence uses. */
+interface RumorLink {
+  readonly peer: Peer;
+  readonly flights: ReadonlyMap<Origin, Flight>;
+  /** Time without progress after which an origin is abandoned, in milliseconds. */
+  readonly idleTimeout: number;
+  /** Sends a rumor that has no grant, unless it is still in transit. */
+  sendUngranted(origin: Origin, rumor: Rumor): void;
+  onRetransmitted(): void;
+  /** Called with the neighbor's next ID. `last` is the last queued rumor if all queued rumors have just arrived. */
+  onReported(origin: Origin, nextId: number, last: Rumor | undefined): void;
+}
+
+/** Sends the queued rumors of one link and repairs their losses. The link decides when to call `sendTurn`. */
+export class RumorSequence {
+  readonly queue: RumorQueue;
+  /** The senders whose next rumor is being read from disk. The link clears the set before each flush. */
+  readonly loading = new Set<Cursor | RumorRequest>();
+  private readonly requests = new Map<Origin, RumorRequest>();
+  /** Number of bytes by which history has fallen short of its share of the window. */
+  private historyDeficit = 0;
+  /** The spans that the next checkpoint must list. */
+  private unlisted: Span[] = [];
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly link: RumorLink,
+    private readonly window: SendWindow,
+  ) {
+    this.queue = new RumorQueue(parts);
+  }
+
+  /** Queues an origin's rumors from `id` on, whatever the neighbor's next ID is. */
+  request(origin: Origin, id: number): void {
+    this.requests.set(origin, { origin, id, bytes: INITIAL_WINDOW_BYTES });
+  }
+
+  removeOrigin(origin: Origin): void {
+    this.requests.delete(origin);
+    this.removeCursor(origin);
+  }
+
+  private removeCursor(origin: Origin): void {
+    const spans = this.queue.cursors.get(origin)?.spans;
+    for (const { bytes } of spans ?? []) this.window.congestion.onDiscarded(bytes);
+    spans?.clear();
+    this.queue.remove(origin);
+  }
+
+  // Sending.
+
+  /**
+   * Gives one turn to the most urgent rumors: new rumors, then requested rumors, then history. Returns false if nothing
+   * can be sent.
+   */
+  sendTurn(): boolean {
+    const { queue, loading, window } = this;
+    const fresh = findReady(queue.fresh, loading);
+    const old = findReady(this.requests.values(), loading) ?? findReady(queue.history, loading);
+    const next = this.historyDeficit >= TURN_BYTES ? (old ?? fresh) : (fresh ?? old);
+    if (next === undefined) return false;
+    const before = window.usedBytes;
+    if (!(next instanceof Cursor ? this.sendGranted(next) : this.sendRequested(next))) loading.add(next);
+    const bytes = window.usedBytes - before;
+    if (old !== undefined)
+      this.historyDeficit = Math.max(0, this.historyDeficit + (next === old ? -bytes : bytes / FRESH_WEIGHT));
+    return true;
+  }
+
+  /** Sends a cursor's lost rumors and then its unsent ones. Returns false if a rumor is being read from disk. */
+  private sendGranted(cursor: Cursor): boolean {
+    const { queue, window } = this;
+    const { origin } = cursor;
+    const flight = this.link.flights.get(origin);
+    const limit = window.usedBytes + TURN_BYTES;
+    let isLoading = false;
+    while (window.isOpen && window.usedBytes < limit && queue.maySend(cursor)) {
+      const id = cursor.sendableId as number;
+      const rumor = origin.get(id);
+      isLoading = rumor === undefined && isStored(origin, id);
+      if (isLoading) break;
+      // If the rumor has been deleted or damaged, the next report shows whether the neighbor still needs it.
+      if (rumor === undefined) this.pause(cursor);
+      else if (cursor.lost.length === 0 && Number.isFinite(flight?.sentAt(id))) cursor.advance();
+      else this.transmit(cursor, rumor);
+    }
+    if (cursor.isHistory ? !isLoading : cursor.runBytes >= MAX_RUN_BYTES) queue.suspend(cursor);
+    queue.refresh(cursor);
+    return !isLoading;
+  }
+
+  /** Sends the next rumor of a request, or queues the rest. Returns false if the rumor is being read from disk. */
+  private sendRequested(request: RumorRequest): boolean {
+    const { origin, id } = request;
+    const { from, to } = sendableRange(this.parts, origin, id, this.link.peer);
+    const isAvailable = from <= id && id < to;
+    if (!isAvailable || request.bytes <= 0) {
+      this.requests.delete(origin);
+      if (isAvailable) this.queue.add(origin, id, to, 'repair');
+      return true;
+    }
+    const rumor = origin.get(id);
+    if (rumor === undefined) return false;
+    this.link.sendUngranted(origin, rumor);
+    request.id++;
+    request.bytes -= rumorSize(this.parts, rumor);
+    return true;
+  }
+
+  private transmit(cursor: Cursor, rumor: Rumor): void {
+    const { now, outbox } = this.parts.context;
+    const { peer } = this.link;
+    const bytes = rumorSize(this.parts, rumor);
+    if (cursor.lost.length > 0) this.link.onRetransmitted();
+    cursor.advance();
+    cursor.hasSent = true;
+    cursor.runBytes += bytes;
+    outbox.send(rumor, peer);
+    if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: peer });
+    this.record(cursor, rumor.id, bytes, now);
+    if (cursor.isHistory) this.queue.onHistorySent(cursor, bytes);
+    this.window.onSent(bytes);
+  }
+
+  private record(cursor: Cursor, id: number, bytes: number, sentAt: number): void {
+    const last = this.unlisted.at(-1);
+    const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0;
+    if (isContinued && id - last.from < MAX_SPAN_IDS && cursor.spans.has(last)) {
+      last.to++;
+      last.bytes += bytes;
+      last.sentAt = Math.max(last.sentAt, sentAt);
+    } else this.addSpan({ cursor, from: id, to: id + 1, bytes, sentAt });
+  }
+
+  private addSpan(span: Span): void {
+    span.cursor.spans.add(span);
+    this.unlisted.push(span);
+  }
+
+  // Checkpoints.
+
+  /** Turns rumors that were sent at once into spans, so that the next report decides their fate. */
+  adopt({ origin, inFlight }: Flight, peerNextId: number): void {
+    const unlisted = inFlight.filter(({ bytes }) => bytes > 0);
+    if (unlisted.length === 0) return;
+    const cursor = this.queue.open(origin, peerNextId);
+    if (cursor.isDone) cursor.progressAt = this.parts.context.now;
+    for (const sent of unlisted) {
+      const { id } = sent.rumor;
+      if (cursor.next >= cursor.end || cursor.next === id) cursor.next = Math.max(cursor.next, id + 1);
+      cursor.end = Math.max(cursor.end, id + 1);
+      this.record(cursor, id, sent.bytes, sent.sentAt);
+      this.window.congestion.bytesInFlight += sent.bytes;
+      sent.bytes = 0;
+    }
+    this.queue.refresh(cursor);
+  }
+
+  /** Takes as many spans and requests for grants as fit in one checkpoint. */
+  takeListing(): Listing {
+    const ranges = new Map<Cursor, IdRange[]>();
+    const [spans, rest]: [Span[], Span[]] = [[], []];
+    let ids = 0;
+    for (const span of this.unlisted) {
+      if (!span.cursor.spans.has(span)) continue;
+      const hasRoom = ranges.size < MAX_CHECKPOINT_ENTRIES && spans.length < MAX_CHECKPOINT_RANGES;
+      if (hasRoom && (ids += span.to - span.from) <= MAX_CHECKPOINT_IDS) {
+        spans.push(span);
+        ranges.set(span.cursor, [...(ranges.get(span.cursor) ?? []), { from: span.from, to: span.to }]);
+      } else rest.push(span);
+    }
+    for (const cursor of this.queue.listAsking())
+      if (!ranges.has(cursor) && ranges.size < MAX_CHECKPOINT_ENTRIES) ranges.set(cursor, []);
+    this.unlisted = rest;
+    if (rest.length > 0) this.window.requestCheckpoint(this.parts.context.now);
+    const entries = Array.from(ranges, ([cursor, listed]): CheckpointEntry => {
+      cursor.askAt = Number.POSITIVE_INFINITY;
+      return { origin: cursor.origin.name, nextId: cursor.end, ranges: listed, isRefused: false };
+    });
+    return { entries, cursors: [...ranges.keys()], spans };
+  }
+
+  /** Asks again about the rumors of a checkpoint that was lost, or whose report was lost. */
+  onUnanswered({ cursors, spans }: Listing): void {
+    const { now } = this.parts.context;
+    const unresolved = spans.filter((span) => span.cursor.spans.has(span));
+    for (const cursor of cursors) cursor.askAt = Math.min(cursor.askAt, now);
+    this.queue.reportDueAt = now;
+    this.unlisted.push(...unresolved);
+    if (unresolved.length > 0) this.window.requestCheckpoint(now);
+  }
+
+  // Reports.
+
+  /** Applies the report for a checkpoint that was sent at `askedAt`. */
+  onReport({ cursors, spans }: Listing, entries: readonly CheckpointEntry[], askedAt: number): void {
+    const byCursor = new Map(cursors.map((cursor, at) => [cursor, entries[at] as CheckpointEntry]));
+    for (const span of spans)
+      if (span.cursor.spans.has(span)) this.resolve(span, byCursor.get(span.cursor) as CheckpointEntry, askedAt);
+    for (const [cursor, entry] of byCursor)
+      if (this.queue.cursors.get(cursor.origin) === cursor) this.update(cursor, entry);
+  }
+
+  /** Decides the fate of a span from the ranges that the neighbor was missing when the checkpoint arrived. */
+  private resolve(span: Span, { nextId, ranges }: CheckpointEntry, askedAt: number): void {
+    const { now } = this.parts.context;
+    const { congestion, rtt } = this.window;
+    const { cursor, bytes, sentAt } = span;
+    const missing = ranges
+      .map(({ from, to }) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
+      .filter(({ from, to }) => from < to);
+    if (missing.length > 0 && !this.window.confirmLoss(sentAt, askedAt)) {
+      span.wasMissing = true;
+      return this.addSpan(span);
+    }
+    if (missing.length === 0 && span.wasMissing) rtt.hasSeenReordering = true;
+    cursor.spans.delete(span);
+    if (missing.length > 0) cursor.lost = mergeRanges([...cursor.lost, ...missing]);
+    if (bytes === 0) return;
+    if (missing.length === 0) return congestion.onAcknowledged(bytes, sentAt, now);
+    congestion.onLost(bytes, sentAt, now);
+    if (missing[0]?.from === nextId) cursor.losses++;
+  }
+
+  /** Moves a cursor to the neighbor's next ID, and applies the grant or refusal. */
+  private update(cursor: Cursor, { nextId, isRefused }: CheckpointEntry): void {
+    const { context, settings } = this.parts;
+    const { now } = context;
+    const { origin, peerNextId } = cursor;
+    if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
+    if (nextId < peerNextId) cursor.isHistory = true;
+    if (nextId > peerNextId) cursor.losses = 0;
+    if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
+    cursor.peerNextId = nextId;
+    cursor.next = Math.max(cursor.next, nextId);
+    const sendable = sendableRange(this.parts, origin, nextId, this.link.peer);
+    cursor.end = Math.min(cursor.end, sendable.to);
+    cursor.lost = cursor.lost
+      .map(({ from, to }) => ({ from: Math.max(from, nextId), to: Math.min(to, origin.nextId) }))
+      .filter(({ from, to }) => from < to);
+    if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.link.peer);
+    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.link.idleTimeout))
+      return this.removeCursor(origin);
+    // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
+    const neededGrant = cursor.isHistory || cursor.hasSent || !cursor.isDone;
+    if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
+    else if (!isRefused) {
+      cursor.grantedUntil = now + settings.ackTimeout;
+      cursor.askAt = now + CHECKPOINT_DELAY_MS;
+      if (nextId < cursor.next) this.askAboutHole(cursor);
+    }
+    this.queue.refresh(cursor);
+    const hasFinished = !isRefused && nextId > peerNextId && cursor.isDone && cursor.hasSent;
+    if (cursor.isDone) cursor.hasSent = false;
+    this.link.onReported(origin, nextId, hasFinished ? origin.get(cursor.end - 1, 'cached') : undefined);
+  }
+
+  /**
+   * Asks about the neighbor's first missing rumors if nothing else accounts for them. Such rumors were not offered to
+   * this link, or the neighbor has dropped them from its buffer.
+   */
+  private askAboutHole(cursor: Cursor): void {
+    const { now } = this.parts.context;
+    const from = cursor.peerNextId;
+    let to = Math.min(cursor.next, cursor.end, from + MAX_SPAN_IDS);
+    for (const known of [...cursor.spans, ...cursor.lost]) if (known.to > from) to = Math.min(to, known.from);
+    if (from >= to) return;
+    this.addSpan({ cursor, from, to, bytes: 0, sentAt: Number.NEGATIVE_INFINITY });
+    this.window.requestCheckpoint(now);
+  }
+
+  /** Stops sending an origin until the neighbor has granted it again, which the cursor asks for after a backoff. */
+  private pause(cursor: Cursor): void {
+    const { context, settings } = this.parts;
+    cursor.grantedUntil = Number.NEGATIVE_INFINITY;
+    cursor.losses = 0;
+    cursor.askAt = context.now + Math.min(settings.ackTimeout, MIN_PAUSE_MS * 2 ** cursor.pauses++);
+  }
+}
+
+/** Returns the first sender that is not waiting for the disk. Gives up after a few, because the disk is then busy. */
+function findReady<T>(senders: Iterable<T>, loading: ReadonlySet<unknown>): T | undefined {
+  let skipped = 0;
+  for (const sender of senders) {
+    if (!loading.has(sender)) return sender;
+    if (++skipped >= MAX_LOADING_SENDERS) break;
+  }
+  return undefined;
+}
+
+function isStored(origin: Origin, id: number): boolean {
+  return id >= origin.firstRetainedId && origin.holes?.find(id) === undefined;
+}

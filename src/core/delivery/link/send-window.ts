@@ -1,0 +1,76 @@
+// The congestion window of a `PeersterLink`, which all of its traffic shares.
+
+import { CongestionController, type RoundTripTime } from '../../peers/congestion.js';
+import type { Context } from '../../protocol/context.js';
+
+/** Minimum number of bytes between two checkpoints. With a large window, there are four checkpoints per window. */
+const MIN_CHECKPOINT_BYTES = 6_000;
+/** Minimum time after which a checkpoint follows data that does not fill the window, in milliseconds. */
+export const CHECKPOINT_DELAY_MS = 20;
+/** Number of bytes after which one kind of traffic yields, so that the priorities are evaluated again. */
+export const TURN_BYTES = 16_384;
+
+interface WindowOwner {
+  /** Size of the rumors that were sent at once and that no checkpoint has listed. They occupy the window too. */
+  readonly inFlightBytes: number;
+  sendCheckpoint(): void;
+}
+
+/** Decides when a link may send, and when a checkpoint must follow. Times are monotonic milliseconds. */
+export class SendWindow {
+  readonly congestion: CongestionController;
+  /** Time at which the next checkpoint is due, or Infinity. */
+  checkpointAt = Number.POSITIVE_INFINITY;
+  /** Number of bytes that have been sent since the last checkpoint. */
+  unlistedBytes = 0;
+
+  constructor(
+    private readonly context: Context,
+    readonly rtt: RoundTripTime,
+    private readonly link: WindowOwner,
+  ) {
+    this.congestion = new CongestionController(rtt);
+  }
+
+  get usedBytes(): number {
+    return this.link.inFlightBytes + this.congestion.bytesInFlight;
+  }
+
+  /** Earliest time at which more may be sent, or Infinity while the window is full. */
+  get readyAt(): number {
+    return this.congestion.readyAt(this.link.inFlightBytes);
+  }
+
+  get isOpen(): boolean {
+    return this.readyAt <= this.context.now;
+  }
+
+  /** Charges sent data to the window, and follows it with a checkpoint now or later. */
+  onSent(bytes: number): void {
+    const { now } = this.context;
+    this.congestion.onSent(bytes, now);
+    this.unlistedBytes += bytes;
+    this.requestCheckpoint(now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
+    if (this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4)) this.link.sendCheckpoint();
+  }
+
+  /** Makes a checkpoint due at `time` or earlier. */
+  requestCheckpoint(time: number): void {
+    this.checkpointAt = Math.min(this.checkpointAt, time);
+  }
+
+  onCheckpoint(): void {
+    this.unlistedBytes = 0;
+    this.checkpointAt = Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Returns whether the checkpoint from `askedAt` proves the loss of missing data that was sent at `sentAt`. If the
+   * checkpoint may have overtaken the data, requests another checkpoint instead.
+   */
+  confirmLoss(sentAt: number, askedAt: number): boolean {
+    const provableAt = sentAt + this.rtt.reorderingWindow;
+    if (askedAt < provableAt) this.requestCheckpoint(Math.min(provableAt, this.context.now + CHECKPOINT_DELAY_MS));
+    return askedAt >= provableAt;
+  }
+}
