@@ -22,10 +22,8 @@ export interface Mode extends OriginPolicy {
 
   // Publishing.
 
-  /** Whether the node may assign rumor IDs (I5 in docs/reference/protocol.md). */
-  readonly isSettled: boolean;
-  /** Whether no peer can still report that an earlier run of this node has used the next IDs. */
-  readonly areIdsFinal: boolean;
+  /** Undefined if no earlier run of this node can have used the next IDs. */
+  readonly recovery?: IdRecovery | undefined;
   /** Throws INVALID_STATE if the other nodes cannot carry a content. */
   checkContent?(content: Content): void;
   /** Creates and accepts this node's next rumors. `request` belongs to the first one. See `RumorStore.issue`. */
@@ -51,14 +49,6 @@ export interface Mode extends OriginPolicy {
   readonly mayRecoverOwnRumors: boolean;
   /** Returns whether the operator has admitted a peer, whose reports may therefore cause gaps once it is validated. */
   isAuthorized(peer: Peer): boolean;
-  /** Called when the node starts to look for rumors that a peer has discarded. */
-  onHistoryMissing?(origin: string): void;
-  /** Called when a peer sends a checkpoint, which shows that the peer has many rumors for this node. */
-  onCheckpoint?(from: Peer): void;
-  /** Called when a peer describes its history of some origins. */
-  onHistoryOffer?(ranges: readonly HistoryRange[], from: Peer): void;
-  /** Called before the node skips rumors of an origin. */
-  onSkipping?(origin: Origin): void;
 
   // Peers.
 
@@ -74,6 +64,22 @@ export interface Mode extends OriginPolicy {
   nextIdFor(peer: Peer, origin: Origin): number;
   /** Returns the version vector as a peer counts IDs. See `LocalVersionVector.toSingleStatus`. */
   statusFor(peer: Peer, first: readonly Origin[], bytes: number): Status;
+}
+
+/** The search for the IDs that an earlier run of this node has used (modes/sequence-recovery.ts). */
+export interface IdRecovery {
+  /** Whether the node may assign rumor IDs (I5 in docs/reference/protocol.md). */
+  readonly isSettled: boolean;
+  /** Whether no peer can still report that an earlier run of this node has used the next IDs. */
+  readonly isFinal: boolean;
+  /** Called when the node starts to look for rumors of its own origin that a peer has discarded. */
+  onHistoryMissing(): void;
+  /** Called when a peer sends a checkpoint, which shows that the peer has many rumors for this node. */
+  onCheckpoint(from: Peer): void;
+  /** Called when a peer describes its history of some origins. */
+  onOffer(ranges: readonly HistoryRange[], from: Peer): void;
+  /** Called before the node skips rumors of its own origin. */
+  onSkipping(): void;
 }
 
 /** Identifies a message within the client request that published it. */

@@ -534,7 +534,7 @@ export class Node {
 
   /** Whether the node has finished waiting for its peers after startup and may assign rumor IDs. */
   get isSettled(): boolean {
-    return this.parts.mode.isSettled;
+    return this.parts.mode.recovery?.isSettled ?? true;
   }
 
   /**
@@ -542,11 +542,8 @@ export class Node {
    * IDs a previous run of this node used, or have had enough time to do so.
    */
   get areIdsFinal(): boolean {
-    const { broadcast, parts } = this;
-    return (
-      this.isSettled &&
-      (parts.mode.areIdsFinal || (broadcast.progressTracker?.reportCount ?? 0) >= this.neighbors.length)
-    );
+    const isFinal = this.parts.mode.recovery?.isFinal ?? true;
+    return this.isSettled && (isFinal || (this.broadcast.progressTracker?.reportCount ?? 0) >= this.neighbors.length);
   }
 
   /** Number of this node's stored messages that no reachable neighbor is known to have. */

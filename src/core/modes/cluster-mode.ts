@@ -43,8 +43,6 @@ interface ClusterModeHost extends EpochOrderHost {
 /** The rules of one run of a node in a cluster. */
 export class ClusterMode implements Mode {
   readonly origin: string;
-  readonly isSettled = true;
-  readonly areIdsFinal = true;
   readonly mayRecoverOwnRumors = false;
   readonly needsPublicationTimes = true;
   readonly assumedCapabilities = STANDARD_CAPABILITIES;

@@ -9,7 +9,6 @@
 // those peers.
 
 import type { NodeComponents } from '../delivery/components.js';
-import { historyRequest, sendHistory } from '../delivery/statuses.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Mode } from '../mode.js';
 import { type Content, isPlainText } from '../protocol/content.js';
@@ -18,9 +17,7 @@ import type { DropReason } from '../protocol/events.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
 import {
   ALL_ORIGINS,
-  Capability,
   type Dialect,
-  type HistoryRange,
   type Packet,
   type Rumor,
   type Status,
@@ -50,7 +47,7 @@ function hasNoEpoch(origin: string): boolean {
 export class CourseMode implements Mode {
   declare readonly cluster: undefined;
   /** Undefined once the node knows which IDs it has used. */
-  private recovery: SequenceRecovery | undefined;
+  recovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds. */
   private firstStatusAt: number | undefined;
   /** Time at which the last rumor of a previous run arrived, in milliseconds. */
@@ -64,13 +61,7 @@ export class CourseMode implements Mode {
   ) {}
 
   start(restored: RestoredState | undefined, isGossiping: boolean): void {
-    const { context, settings, rumors, peers } = this.parts;
-    const { nextOwnId = 1, mayHaveLostData = false } = restored ?? {};
-    const start = { mustWait: isGossiping && peers.count > 0, nextOwnId, mayHaveLostData };
-    this.recovery = new SequenceRecovery(context, settings, rumors, start, this.host, (firstId, peer) => {
-      if (!peers.hasCapability(peer, Capability.streams)) return;
-      sendHistory(this.parts, 'query', [historyRequest(this.origin, firstId)], peer);
-    });
+    this.recovery = new SequenceRecovery(this.parts, this.host, isGossiping && this.parts.peers.count > 0, restored);
   }
 
   get origin(): string {
@@ -78,14 +69,6 @@ export class CourseMode implements Mode {
   }
 
   // Recovering IDs.
-
-  get isSettled(): boolean {
-    return this.recovery?.isSettled ?? true;
-  }
-
-  get areIdsFinal(): boolean {
-    return this.recovery?.isFinal ?? true;
-  }
 
   get mayRecoverOwnRumors(): boolean {
     return true;
@@ -101,25 +84,8 @@ export class CourseMode implements Mode {
     this.firstStatusAt ??= this.parts.context.now;
     if (packet.kind === 'routeRumorAck') return this.host.strategy.onRouteRumorAck(packet.origin, from);
     const vector = vectorOf(packet);
-    if (vector !== undefined) this.recovery?.onStatus(vector, from, this.parts.peers.isTrusted(from));
+    if (vector !== undefined) this.recovery?.onStatus(vector, from);
     if (this.recovery?.isDone) this.recovery = undefined;
-  }
-
-  onCheckpoint(from: Peer): void {
-    if (this.parts.peers.isTrusted(from)) this.recovery?.onCheckpoint(from);
-  }
-
-  onHistoryOffer(ranges: readonly HistoryRange[], from: Peer): void {
-    const own = ranges.find(({ origin }) => origin === this.origin);
-    if (own !== undefined && this.parts.peers.isTrusted(from)) this.recovery?.onOffer(own.nextId, from);
-  }
-
-  onHistoryMissing(origin: string): void {
-    if (origin === this.origin) this.recovery?.onHistoryMissing();
-  }
-
-  onSkipping({ name }: Origin): void {
-    if (name === this.origin) this.recovery?.onSkipping();
   }
 
   onReceived(run: RumorRun, from: Peer, isCollision: boolean): void {

@@ -14,13 +14,22 @@
 // A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
 // Status cannot exhaust the ID space.
 
+import type { NodeComponents } from '../delivery/components.js';
+import { historyRequest, sendHistory } from '../delivery/statuses.js';
+import type { IdRecovery } from '../mode.js';
 import type { Content } from '../protocol/content.js';
-import type { Context } from '../protocol/context.js';
-import { status as createStatus, LISTED_ORIGINS, type MessageRumor, type Status, want } from '../protocol/packet.js';
+import {
+  Capability,
+  status as createStatus,
+  type HistoryRange,
+  LISTED_ORIGINS,
+  type MessageRumor,
+  type Status,
+  want,
+} from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
-import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import type { RumorStore } from '../rumors/rumor-store.js';
+import type { RestoredState } from '../rumors/log.js';
 
 export interface Publisher {
   /** Publishes messages under this node's next IDs. */
@@ -29,30 +38,15 @@ export interface Publisher {
   onSettled(): void;
 }
 
-/** Asks a peer to send this node's rumors from `firstId` on, ahead of any other rumors. */
-type RequestRumors = (firstId: number, peer: Peer) => void;
-
-interface RecoveryStart {
-  /** Whether the node has peers and must therefore wait for a Status. */
-  readonly mustWait: boolean;
-  /**
-   * This node's next unused ID, as recorded outside the log (`RestoredState.nextOwnId`). If the log ends below this ID,
-   * the node waits longer at startup, because peers may still have the missing messages.
-   */
-  readonly nextOwnId: number;
-  /** Whether the newest messages may be missing from the log. If true, the node waits longer. */
-  readonly mayHaveLostData: boolean;
-}
-
 /** Determines the first unused rumor ID of a node that may have restarted. */
-export class SequenceRecovery implements Timer {
+export class SequenceRecovery implements IdRecovery, Timer {
   isSettled: boolean;
   /** Time from which the maximum wait is measured, in monotonic milliseconds. */
   private startedAt: number;
   private hasAwaitedHistory = false;
   /** The messages with unconfirmed IDs that have been collected for republishing, for example before a gap. */
   private displaced: MessageRumor[] | undefined;
-  /** The next unused ID that was recorded outside the log (`RecoveryStart.nextOwnId`). */
+  /** The next unused ID that was recorded outside the log (`RestoredState.nextOwnId`). */
   private readonly restoredNextId: number;
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
   private claimedNextId: number;
@@ -95,38 +89,46 @@ export class SequenceRecovery implements Timer {
   /** Latest time at which conflicting messages are republished, in monotonic milliseconds. */
   private reissueDeadline: number | undefined;
 
+  /**
+   * The node waits longer if the restored log ends below `nextOwnId` or may have lost data, because peers may still
+   * have the missing messages.
+   *
+   * @param mustWait Whether the node has peers and must therefore wait for a Status.
+   */
   constructor(
-    private readonly context: Context,
-    private readonly settings: Settings,
-    private readonly rumors: RumorStore,
-    start: RecoveryStart,
+    private readonly parts: NodeComponents,
     private readonly publisher: Publisher,
-    private readonly request: RequestRumors,
+    mustWait: boolean,
+    { nextOwnId = 1, mayHaveLostData = false }: Partial<RestoredState> = {},
   ) {
-    this.isSettled = !start.mustWait || settings.idRecoveryTimeout === 0;
+    const { context, rumors, settings } = parts;
+    this.isSettled = !mustWait || settings.idRecoveryTimeout === 0;
     this.startedAt = context.now;
-    this.restoredNextId = start.nextOwnId;
-    this.claimedNextId = this.usedEnd = start.nextOwnId;
+    this.restoredNextId = nextOwnId;
+    this.claimedNextId = this.usedEnd = nextOwnId;
     this.progress = { nextId: this.nextId, at: context.now };
-    if (this.isSettled) rumors.skipOwnIds(start.nextOwnId);
-    else
-      context.timers.arm(
-        this,
-        context.now + settings.idRecoveryTimeout * (this.isBehind || start.mayHaveLostData ? MAX_TIMEOUT_FACTOR : 1),
-      );
+    const timeout = settings.idRecoveryTimeout * (this.isBehind || mayHaveLostData ? MAX_TIMEOUT_FACTOR : 1);
+    if (this.isSettled) rumors.skipOwnIds(nextOwnId);
+    else context.timers.arm(this, context.now + timeout);
   }
 
   fire(now: number): void {
-    const { idRecoveryTimeout } = this.settings;
+    const { idRecoveryTimeout } = this.parts.settings;
     if (this.nextId > this.progress.nextId) this.progress = { nextId: this.nextId, at: now };
-    if (now < (this.offerDueAt ?? now)) return this.context.timers.arm(this, now + idRecoveryTimeout);
+    if (now < (this.offerDueAt ?? now)) return this.parts.context.timers.arm(this, now + idRecoveryTimeout);
     const givesUpAt = Math.max(this.progress.at + MAX_TIMEOUT_FACTOR * idRecoveryTimeout, this.startedAt);
     if (!this.wasUsed(this.nextId) || now >= givesUpAt) return this.isSettled ? this.reissue() : this.settle();
-    this.context.timers.arm(this, Math.min(now + idRecoveryTimeout, givesUpAt));
+    this.parts.context.timers.arm(this, Math.min(now + idRecoveryTimeout, givesUpAt));
     const requestAt = Math.max(this.progress.at, this.requestedAt) + REQUEST_INTERVAL_FACTOR * idRecoveryTimeout;
     if (this.reporter === undefined || now < requestAt) return;
     this.requestedAt = now;
-    this.request(this.nextId, this.reporter);
+    this.request(this.reporter);
+  }
+
+  /** Asks a peer to send this node's missing rumors ahead of any other rumors. */
+  private request(peer: Peer): void {
+    if (this.parts.peers.hasCapability(peer, Capability.streams))
+      sendHistory(this.parts, 'query', [historyRequest(this.parts.context.name, this.nextId)], peer);
   }
 
   /** Returns whether an ID is known to have been used before this node started. */
@@ -141,7 +143,7 @@ export class SequenceRecovery implements Timer {
 
   /** Whether newly assigned IDs are final, because peers have had enough time to report all previously used IDs. */
   get isFinal(): boolean {
-    return this.isConfirmed || (this.unconfirmedUntil !== undefined && this.context.now > this.unconfirmedUntil);
+    return this.isConfirmed || (this.unconfirmedUntil !== undefined && this.parts.context.now > this.unconfirmedUntil);
   }
 
   onIssued(id: number): void {
@@ -154,22 +156,23 @@ export class SequenceRecovery implements Timer {
    * Handles a peer's version vector, which shows the IDs that this node used before restarting. Only a trusted peer can
    * confirm that the newly assigned IDs were unused.
    */
-  onStatus(status: Status, from: Peer, isTrusted: boolean): void {
-    const { name, now } = this.context;
-    this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.settings.idRecoveryTimeout;
+  onStatus(status: Status, from: Peer): void {
+    const isTrusted = this.parts.peers.isTrusted(from);
+    const { name, now } = this.parts.context;
+    this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
     if (isTrusted && (reportedNextId > 1 || status.scope.kind === 'all'))
-      this.reportsUntil ??= now + MAX_TIMEOUT_FACTOR * this.settings.idRecoveryTimeout;
+      this.reportsUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
     if (isTrusted && now <= (this.reportsUntil ?? now) && reportedNextId > Math.max(this.usedEnd, this.nextId)) {
       this.usedEnd = reportedNextId;
       this.progress = { nextId: this.nextId, at: now };
     }
     if (isTrusted && reportedNextId > this.nextId && this.wasUsed(this.nextId)) {
       this.reporter = from;
-      if (!this.isSettled) this.context.timers.armBy(this, now + this.settings.idRecoveryTimeout);
+      if (!this.isSettled) this.parts.context.timers.armBy(this, now + this.parts.settings.idRecoveryTimeout);
     }
     const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
     if (isTrusted && status.scope.kind === 'all' && isComplete && !this.wasUsed(this.nextId)) this.confirm();
@@ -181,17 +184,19 @@ export class SequenceRecovery implements Timer {
    * may send other origins first, so the node asks once for its own rumors.
    */
   onCheckpoint(from: Peer): void {
+    if (!this.parts.peers.isTrusted(from)) return;
     if (this.isSettled || this.reportsUntil !== undefined || this.offerDueAt !== undefined) return;
-    this.offerDueAt = this.context.now + REQUEST_INTERVAL_FACTOR * this.settings.idRecoveryTimeout;
-    this.request(this.nextId, from);
+    this.offerDueAt = this.parts.context.now + REQUEST_INTERVAL_FACTOR * this.parts.settings.idRecoveryTimeout;
+    this.request(from);
   }
 
-  /** Handles a trusted peer's reply to the request of `onCheckpoint`. `nextId` is the peer's next ID for this node. */
-  onOffer(nextId: number, from: Peer): void {
-    const { name, now } = this.context;
-    if (now >= (this.offerDueAt ?? now)) return;
+  /** Handles a trusted peer's reply to the request of `onCheckpoint`, which states the peer's next ID for this node. */
+  onOffer(ranges: readonly HistoryRange[], from: Peer): void {
+    const { name, now } = this.parts.context;
+    const own = ranges.find(({ origin }) => origin === name);
+    if (own === undefined || !this.parts.peers.isTrusted(from) || now >= (this.offerDueAt ?? now)) return;
     this.offerDueAt = now;
-    this.onStatus(createStatus([want(name, nextId)], LISTED_ORIGINS), from, true);
+    this.onStatus(createStatus([want(name, own.nextId)], LISTED_ORIGINS), from);
   }
 
   /**
@@ -212,10 +217,10 @@ export class SequenceRecovery implements Timer {
    */
   onHistoryMissing(): void {
     if (this.isSettled || this.hasAwaitedHistory) return;
-    const { now, timers } = this.context;
+    const { now, timers } = this.parts.context;
     this.hasAwaitedHistory = true;
     this.claimedNextId = Math.max(this.claimedNextId, this.nextId + 1);
-    this.startedAt = now + 2 * this.settings.historyTimeout;
+    this.startedAt = now + 2 * this.parts.settings.historyTimeout;
     timers.arm(this, this.startedAt);
   }
 
@@ -250,14 +255,14 @@ export class SequenceRecovery implements Timer {
 
   private settle(): void {
     this.isSettled = true;
-    this.rumors.skipOwnIds(this.restoredNextId);
-    this.context.timers.disarm(this);
+    this.parts.rumors.skipOwnIds(this.restoredNextId);
+    this.parts.context.timers.disarm(this);
     this.publisher.onSettled();
   }
 
   /** Adds the unconfirmed messages to `displaced`. Returns false if some of them must be read from the disk first. */
   private collectIssued(): boolean {
-    const own = this.rumors.find(this.context.name);
+    const own = this.parts.rumors.find(this.parts.context.name);
     const displaced = (this.displaced ??= []);
     const from = Math.max(this.unconfirmedFrom, own?.firstRetainedId ?? 1, (displaced.at(-1)?.id ?? 0) + 1);
     for (let id = from; own !== undefined && id <= this.unconfirmedTo; id++) {
@@ -273,7 +278,7 @@ export class SequenceRecovery implements Timer {
   }
 
   private get nextId(): number {
-    return this.rumors.find(this.context.name)?.nextId ?? 1;
+    return this.parts.rumors.find(this.parts.context.name)?.nextId ?? 1;
   }
 
   /**
@@ -281,8 +286,8 @@ export class SequenceRecovery implements Timer {
    * Once a trusted peer has reported an ID, rumors beyond that ID extend the wait only up to a limit.
    */
   private extendWait(): void {
-    const { idRecoveryTimeout } = this.settings;
-    const { now, timers } = this.context;
+    const { idRecoveryTimeout } = this.parts.settings;
+    const { now, timers } = this.parts.context;
     const maxWait = MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
     // A peer that is ahead replies with rumors. Until it reports its last ID, a short pause does not mark their end.
     if (this.reportsUntil === undefined) timers.arm(this, now + maxWait);
@@ -294,8 +299,8 @@ export class SequenceRecovery implements Timer {
    * conflicts are handled together. Beyond a limit, only progress toward `usedEnd` postpones it further.
    */
   private reissueSoon(): void {
-    const { now, timers } = this.context;
-    const { idRecoveryTimeout } = this.settings;
+    const { now, timers } = this.parts.context;
+    const { idRecoveryTimeout } = this.parts.settings;
     if (idRecoveryTimeout === 0 && !this.isBehind && this.displaced === undefined) return this.reissue();
     this.reissueDeadline ??= now + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
     timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));
@@ -308,7 +313,7 @@ export class SequenceRecovery implements Timer {
   private reissue(): void {
     const { conflictingIds, unconfirmedTo, earlierIds } = this;
     if (conflictingIds === undefined) return;
-    if (!this.collectIssued()) return this.context.timers.arm(this, this.context.now + READ_RETRY_MS);
+    if (!this.collectIssued()) return this.parts.context.timers.arm(this, this.parts.context.now + READ_RETRY_MS);
     const issued = this.displaced ?? [];
     const isTaken = (id: number): boolean => conflictingIds === 'all' || conflictingIds.has(id);
     const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);

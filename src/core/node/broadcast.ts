@@ -108,7 +108,8 @@ export class Broadcast {
   issueRoute(): void {
     const { mode, rumors } = this.parts;
     const canSave = rumors.log.durable?.full === undefined && !rumors.log.isWriteBufferFull;
-    if (mode.isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && canSave) this.publish([undefined]);
+    const isSettled = mode.recovery?.isSettled ?? true;
+    if (isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && canSave) this.publish([undefined]);
   }
 
   /** Publishes the first route rumor if route rumors are enabled. */
@@ -149,7 +150,7 @@ export class Broadcast {
     }
     if (packet.progress)
       return (this.reporter ??= new ProgressReporter(this.parts)).onQuery(packet.number, packet.progress.origins, from);
-    this.parts.mode.onCheckpoint?.(from);
+    this.parts.mode.recovery?.onCheckpoint(from);
     return this.delivery.onCheckpoint(
       packet,
       from,
@@ -280,7 +281,7 @@ export class Broadcast {
    */
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
     if (nextId <= origin.nextId) return;
-    this.parts.mode.onSkipping?.(origin);
+    if (origin.name === this.parts.context.origin) this.parts.mode.recovery?.onSkipping();
     this.parts.vector.setStateBit(Capability.gaps, true);
     this.parts.rumors.skip(origin, nextId, reason, from);
     this.receiver.releaseBuffered(origin.name);

@@ -109,7 +109,7 @@ export class History implements Timer {
       if (kind === 'offer' && this.parts.mode.declineToken) this.answerOffers(ranges, from);
       this.memberSearch?.onOffer(ranges, from);
       this.node.holeRepair?.onOffer(ranges, from);
-      this.parts.mode.onHistoryOffer?.(ranges, from);
+      this.parts.mode.recovery?.onOffer(ranges, from);
       for (const range of ranges) this.onAnswer(range, from, kind === 'start');
     }
   }
@@ -367,7 +367,7 @@ export class History implements Timer {
     };
     this.waits.set(origin, wait);
     timers.armBy(this, now);
-    this.parts.mode.onHistoryMissing?.(origin);
+    if (origin === this.parts.context.origin) this.parts.mode.recovery?.onHistoryMissing();
     return wait;
   }
 
