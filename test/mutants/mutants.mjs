@@ -36,8 +36,8 @@ export const MUTANTS = [
   {
     name: 'buffered-rumors-are-never-released',
     file: 'src/core/rumors/rumor-store.ts',
-    find: 'this.accept(origin, [due.rumor], due.from);\n    this.onUnbuffered',
-    replace: '    return undefined;\n    this.onUnbuffered',
+    find: 'this.accept(origin, [due.rumor], due.from);\n    return due;',
+    replace: '    return undefined;\n    return due;',
     testFile: 'test/core/rumors.test.ts',
   },
   {

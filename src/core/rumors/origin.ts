@@ -38,11 +38,6 @@ export class Origin {
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
-  /**
-   * Total size of this origin's out-of-order rumors that are still buffered but have already been passed to the
-   * strategy, in bytes.
-   */
-  earlyBytes = 0;
   /** Undefined if there are none. The field is only declared, so that it takes no space. */
   declare holes?: Holes | undefined;
   /**

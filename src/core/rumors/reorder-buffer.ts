@@ -31,6 +31,12 @@ interface BufferedRumor {
   at: number;
 }
 
+/** The buffered rumors of one origin, and the sum of their `bufferedSize`. */
+interface OriginBuffer {
+  readonly byId: Map<number, BufferedRumor>;
+  bytes: number;
+}
+
 /**
  * A bounded buffer for out-of-order rumors. The oldest rumor is evicted first.
  *
@@ -38,11 +44,12 @@ interface BufferedRumor {
  * expired rumor is still valid, a peer sends it again.
  */
 export class ReorderBuffer {
-  private readonly byOrigin = new Map<string, Map<number, BufferedRumor>>();
+  private readonly byOrigin = new Map<string, OriginBuffer>();
   private readonly byAge = new Set<BufferedRumor>();
   /** Yields the oldest rumor. A new iterator would have to skip the slots of all evicted rumors again. */
   private oldest: Iterator<BufferedRumor, undefined> | undefined;
-  private bytes = 0;
+  /** The sum of `bufferedSize` over all buffered rumors. */
+  bytes = 0;
 
   /** @param maxAgeMs Time after which a buffered rumor expires, in milliseconds. */
   constructor(
@@ -55,20 +62,27 @@ export class ReorderBuffer {
     return this.byAge.size;
   }
 
+  bytesOf(origin: string): number {
+    return this.byOrigin.get(origin)?.bytes ?? 0;
+  }
+
   /** Returns a buffered rumor that has not expired. */
   get(origin: string, id: number, now: number): Rumor | undefined {
-    const buffered = this.byOrigin.get(origin)?.get(id);
+    const buffered = this.byOrigin.get(origin)?.byId.get(id);
     return buffered !== undefined && !this.hasExpired(buffered, now) ? buffered.rumor : undefined;
   }
 
   /** Adds a rumor. If older rumors had to be evicted, returns the limit that required the eviction. */
   put(rumor: Rumor, from: Peer, now: number): LimitName | undefined {
     const { origin, id } = rumor;
-    const known = this.byOrigin.get(origin)?.get(id);
+    const known = this.byOrigin.get(origin)?.byId.get(id);
     if (known !== undefined && isSameRumor(known.rumor, rumor)) return void (known.at = now);
     this.remove(known); // The origin has reused the ID.
     const buffered = { rumor: detachRumor(rumor), from, at: now };
-    this.byOrigin.set(origin, (this.byOrigin.get(origin) ?? new Map<number, BufferedRumor>()).set(id, buffered));
+    const group: OriginBuffer = this.byOrigin.get(origin) ?? { byId: new Map(), bytes: 0 };
+    this.byOrigin.set(origin, group);
+    group.byId.set(id, buffered);
+    group.bytes += bufferedSize(rumor);
     this.byAge.add(buffered);
     this.bytes += bufferedSize(rumor);
     let exceeded: LimitName | undefined;
@@ -83,16 +97,14 @@ export class ReorderBuffer {
 
   /** Removes and returns the rumor with this ID. Returns undefined if the rumor is not buffered or has expired. */
   take(origin: string, id: number, now: number): BufferedRumor | undefined {
-    const buffered = this.byOrigin.get(origin)?.get(id);
+    const buffered = this.byOrigin.get(origin)?.byId.get(id);
     this.remove(buffered);
     return buffered !== undefined && !this.hasExpired(buffered, now) ? buffered : undefined;
   }
 
-  /** Removes and returns an origin's rumors whose IDs are below `end`. */
-  removeBelow(origin: string, end: number): Rumor[] {
-    const removed = [...(this.byOrigin.get(origin)?.values() ?? [])].filter(({ rumor }) => rumor.id < end);
-    for (const buffered of removed) this.remove(buffered);
-    return removed.map(({ rumor }) => rumor);
+  /** Removes an origin's rumors whose IDs are below `end`. */
+  removeBelow(origin: string, end: number): void {
+    for (const [id, buffered] of this.byOrigin.get(origin)?.byId ?? []) if (id < end) this.remove(buffered);
   }
 
   private hasExpired({ rumor, at }: BufferedRumor, now: number): boolean {
@@ -102,8 +114,9 @@ export class ReorderBuffer {
   private remove(buffered: BufferedRumor | undefined): void {
     if (buffered === undefined) return;
     const { origin, id } = buffered.rumor;
-    const byId = this.byOrigin.get(origin) as Map<number, BufferedRumor>;
-    if (byId.delete(id) && byId.size === 0) this.byOrigin.delete(origin);
+    const group = this.byOrigin.get(origin) as OriginBuffer;
+    group.bytes -= bufferedSize(buffered.rumor);
+    if (group.byId.delete(id) && group.byId.size === 0) this.byOrigin.delete(origin);
     this.byAge.delete(buffered);
     this.bytes -= bufferedSize(buffered.rumor);
   }

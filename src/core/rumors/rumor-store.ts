@@ -58,11 +58,6 @@ export class RumorStore {
   /** A counter that increases whenever the version vector changes. */
   version = 0;
   private reorderBuffer: ReorderBuffer | undefined;
-  /**
-   * Total size of the out-of-order rumors that are still buffered but have already been passed to the strategy, in
-   * bytes.
-   */
-  private earlyBytes = 0;
   private messageLog: MessageLog | undefined;
   private sortedCache: readonly Origin[] | undefined;
   /** Number of origins that were first learned from a discovered peer. */
@@ -191,7 +186,7 @@ export class RumorStore {
     const { name, nextId: firstId } = origin;
     const { outbox, now } = this.context;
     const lastId = nextId - 1;
-    for (const dropped of this.reorderBuffer?.removeBelow(name, nextId) ?? []) this.onUnbuffered(origin, dropped);
+    this.reorderBuffer?.removeBelow(name, nextId);
     origin.skipTo(nextId);
     this.version++;
     this.log.append({ kind: 'gap', origin: name, gap: { firstId, lastId, reason }, receivedFrom: from, at: now });
@@ -351,7 +346,6 @@ export class RumorStore {
       this.byName?.delete(name);
       this.reorderBuffer?.removeBelow(name, Number.POSITIVE_INFINITY);
       (this.freeSlots ??= []).push(slot);
-      this.earlyBytes -= origin.earlyBytes;
       const publishedAt = this.policy.publishedAtOf?.(origin);
       this.openTombstones().add(name, { nextId, publishedAt, logEnd: origin.hasMessages ? this.log.next : 0 });
       this.policy.onOriginRemoved?.(origin);
@@ -391,14 +385,7 @@ export class RumorStore {
     const due = this.reorderBuffer.take(name, origin.nextId, this.context.now);
     if (due === undefined) return undefined;
     this.accept(origin, [due.rumor], due.from);
-    this.onUnbuffered(origin, due.rumor);
     return due;
-  }
-
-  private onUnbuffered(origin: Origin, rumor: Rumor): void {
-    if (!this.spreadsOutOfOrder) return;
-    origin.earlyBytes -= bufferedSize(rumor);
-    this.earlyBytes -= bufferedSize(rumor);
   }
 
   /** Returns the parts of a range of IDs that this node has neither accepted nor buffered. */
@@ -563,15 +550,13 @@ export class RumorStore {
       Number.POSITIVE_INFINITY,
     );
     if (this.reorderBuffer.get(rumor.origin, rumor.id, this.context.now) !== undefined) return 'known';
-    const bytes = bufferedSize(rumor);
+    const originBytes = this.reorderBuffer.bytesOf(origin.name) + bufferedSize(rumor);
     // Limit each origin to the amount of space that is still free. Forged rumors from one origin can then fill at most
     // half of the buffer.
-    if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) {
+    if (originBytes > this.limits.bufferedRumorBytes - this.reorderBuffer.bytes) {
       this.context.outbox.onLimit?.('bufferedRumorBytes');
       return 'out-of-window';
     }
-    origin.earlyBytes += bytes;
-    this.earlyBytes += bytes;
     this.reorderBuffer.put(rumor, from, this.context.now);
     return 'early';
   }
