@@ -138,17 +138,13 @@ export class Origin {
   /** Restores the messages from before a restart, and the route that the newest message established. */
   restore(lastId: number, nextHop: Peer | undefined): void {
     this.nextMessageId = lastId + 1;
-    this.nextId = Math.max(this.nextId, lastId + 1);
-    this.restoreRoute(nextHop, 2 * lastId);
+    this.continueAt(lastId + 1, nextHop);
   }
 
   /** Restores the persisted next ID and route. IDs below `nextId` that have no message are route rumors. */
   continueAt(nextId: number, nextHop: Peer | undefined): void {
     this.nextId = Math.max(this.nextId, nextId);
-    this.restoreRoute(nextHop, Math.max(1, 2 * (nextId - 1)));
-  }
-
-  private restoreRoute(nextHop: Peer | undefined, freshness: number): void {
+    const freshness = Math.max(1, 2 * (nextId - 1));
     if (nextHop === undefined || freshness < this.freshness) return;
     this.nextHop = nextHop;
     this.freshness = freshness;

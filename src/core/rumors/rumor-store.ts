@@ -148,7 +148,7 @@ export class RumorStore {
    * @param clusterFieldsAt Returns the cluster fields for an index of `contents`.
    */
   issue(contents: readonly (Content | undefined)[], clusterFieldsAt?: (index: number) => ClusterFields): RumorRun {
-    const own = this.find(this.context.origin) ?? this.admit(this.context.origin, undefined, true);
+    const own = this.admit(this.context.origin, undefined);
     if (own.nextId + contents.length - 1 > LIMITS.maxRumorId)
       throw limitError(
         'IDS_EXHAUSTED',
@@ -171,7 +171,7 @@ export class RumorStore {
     const { origin: name } = this.context;
     const firstLost = this.find(name)?.nextId ?? 1;
     if (nextId <= firstLost) return;
-    const own = this.restoreOrigin(name, undefined);
+    const own = this.admit(name, undefined);
     own.continueAt(nextId, undefined);
     this.markMissing(own, { from: firstLost, to: nextId }, 'lost');
     own.sendsPlaceholders = false;
@@ -216,7 +216,10 @@ export class RumorStore {
     const nextId = origin === undefined ? 1 : origin.nextId;
     if (rumor.id > nextId) return this.bufferRumor(rumor, nextId, from);
     if (origin !== undefined && rumor.id < nextId) return this.receiveOld(origin, rumor, from);
-    return this.receiveNext(origin, run, from);
+    const admitted = origin ?? this.getOrAddOrigin(rumor.origin, from);
+    if (admitted === undefined) return 'origins-full';
+    this.accept(admitted, run, from);
+    return 'new';
   }
 
   /**
@@ -293,7 +296,7 @@ export class RumorStore {
     const existing = this.find(name);
     if (existing !== undefined || !this.hasOriginQuota(from)) return existing;
     const nextId = this.tombstones?.nextIdOf(name);
-    const origin = this.admit(name, from, this.peers.isTrusted(from));
+    const origin = this.admit(name, from);
     if (nextId === undefined) return origin;
     origin.skipTo(nextId);
     this.version++;
@@ -315,8 +318,11 @@ export class RumorStore {
     return this.quota.allows(from, free);
   }
 
-  private admit(name: string, from: Peer | undefined, isTrusted: boolean): Origin {
-    if (!isTrusted) this.countByDiscoveredPeers++;
+  /** Returns an origin, adding it if necessary without checking the quota. */
+  private admit(name: string, from: Peer | undefined): Origin {
+    const known = this.find(name);
+    if (known !== undefined) return known;
+    if (from !== undefined && !this.peers.isTrusted(from)) this.countByDiscoveredPeers++;
     this.quota?.charge(from);
     const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length, this.log);
     this.origins = append(this.origins, origin);
@@ -457,12 +463,12 @@ export class RumorStore {
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
     for (const [name, nextId] of nextIds) {
       const from = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
-      if (isLive(name)) this.restoreOrigin(name, from).skipTo(nextId);
+      if (isLive(name)) this.admit(name, from).skipTo(nextId);
     }
     for (const [name, restored] of messages) if (isLive(name)) this.restoreMessages(name, restored);
     for (const { origin: name, firstId, lastId } of gaps) {
       if (!isLive(name)) continue;
-      const origin = this.restoreOrigin(name, nextHops.get(name));
+      const origin = this.admit(name, nextHops.get(name));
       origin.continueAt(lastId + 1, undefined);
       if (origin.hasMessages && firstId > origin.firstRetainedId)
         origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
@@ -470,27 +476,16 @@ export class RumorStore {
     }
     for (const { name, nextId, nextHop, publishedAt } of origins) {
       if (!isLive(name)) continue;
-      const origin = this.restoreOrigin(name, nextHop);
+      const origin = this.admit(name, nextHop);
       origin.continueAt(nextId, nextHop);
       this.policy.recordPublication?.(origin, publishedAt);
     }
   }
 
   private restoreMessages(name: string, { lastId, firstSender, lastSender, publishedAt }: RestoredMessages): void {
-    const origin = this.restoreOrigin(name, firstSender);
+    const origin = this.admit(name, firstSender);
     origin.restore(lastId, nodeNameOf(name) === this.context.name ? undefined : lastSender);
     this.policy.recordPublication?.(origin, publishedAt);
-  }
-
-  private restoreOrigin(name: string, from: Peer | undefined): Origin {
-    return this.find(name) ?? this.admit(name, from, from === undefined || this.peers.isTrusted(from));
-  }
-
-  private receiveNext(existing: Origin | undefined, run: RumorRun, from: Peer): ReceiveResult {
-    const origin = existing ?? this.getOrAddOrigin(run[0].origin, from);
-    if (origin === undefined) return 'origins-full';
-    this.accept(origin, run, from);
-    return 'new';
   }
 
   private receiveOld(origin: Origin, rumor: Rumor, from: Peer): ReceiveResult {
