@@ -28,7 +28,6 @@ import { type NodeOptions, NodeRuntime } from './node/runtime.js';
 import { StartupCheck, type StartupWait } from './node/startup-check.js';
 import { challengeIfUnvalidated } from './node/status-responder.js';
 import { UnicastServices } from './node/unicast-services.js';
-import type { Neighbor } from './peers/neighbor.js';
 import type { Peers } from './peers/peers.js';
 import { type PeerInfo } from './peers/peers.js';
 import { type Content, createContent } from './protocol/content.js';
@@ -54,7 +53,6 @@ import { lastOf, type RumorRun } from './protocol/rumor-run.js';
 import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import type { MessageLog } from './rumors/log.js';
-import type { Origin } from './rumors/origin.js';
 import type { RumorStore } from './rumors/rumor-store.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
 import type { RoutingTable } from './unicast/routing-table.js';
@@ -97,7 +95,7 @@ export class Node {
     this.broadcast = broadcast;
     this.fileHost = options.fileHost;
     parts.queues = broadcast;
-    parts.open(mode, strategy, options, this);
+    parts.open(mode, strategy, options, broadcast);
     mode.start(storage?.restored, !simple);
     this.simpleMode = simple ? new SimpleMode(parts, parts.peers, this.log, options.address) : undefined;
     if (!simple) broadcast.start();
@@ -589,28 +587,5 @@ export class Node {
   /** Returns the origins on which this node stays behind a peer without progress, as of the monotonic time `now`. */
   listStalls(now = this.parts.now): readonly Stall[] {
     return this.broadcast.listStalls(now);
-  }
-
-  // Notifications from the tables of peers and origins.
-
-  /** Called when a peer is removed explicitly or evicted from the full peer table. */
-  onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
-    this.broadcast.onPeerRemoved(peer, neighbor);
-    this.membership?.overlay.onPeerRemoved(peer);
-  }
-
-  /** Called when rumors of an origin turn out to be damaged or lost. */
-  onRumorsMissing(origin: Origin): void {
-    this.broadcast.onRumorsMissing(origin);
-  }
-
-  /** Called before an origin is evicted or expires, so that its slot can be reused. */
-  onOriginRemoved(origin: Origin): void {
-    this.broadcast.onOriginRemoved(origin);
-  }
-
-  /** Called before a log without a disk evicts a message of this node. Returns whether the message must stay. */
-  pinsOwnMessage(own: Origin, id: number): boolean {
-    return this.broadcast.backlog.pins(own, id);
   }
 }

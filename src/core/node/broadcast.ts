@@ -43,7 +43,7 @@ import { RumorReceiver } from './rumor-receiver.js';
 import { challengeIfUnvalidated, respondToStatus } from './status-responder.js';
 import { TombstoneScanner } from './tombstone-scanner.js';
 
-/** Rumors, acknowledgments and anti-entropy at one node. Only `Node` should call the methods that change state. */
+/** Rumors, acknowledgments and anti-entropy at one node. Only `Node` and its tables should change this state. */
 export class Broadcast {
   /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
   dissemination: Dissemination | undefined;
@@ -287,20 +287,29 @@ export class Broadcast {
     this.receiver.releaseBuffered(origin.name);
   }
 
+  /** Called when rumors of an origin turn out to be damaged or lost. */
   onRumorsMissing(origin: Origin): void {
     (this.holeRepair ??= new HoleRepair(this.parts, this)).add(origin);
   }
 
+  /** Called before a log without a disk evicts a message of this node. Returns whether the message must stay. */
+  pinsOwnMessage(own: Origin, id: number): boolean {
+    return this.backlog.pins(own, id);
+  }
+
+  /** Called before an origin is evicted or expires, so that its slot can be reused. */
   onOriginRemoved(origin: Origin): void {
     this.progressTracker?.removeOrigin(origin);
     this.dissemination?.delivery.removeOrigin(origin);
     this.dissemination?.onOriginRemoved?.(origin);
   }
 
+  /** Called when a peer is removed explicitly or evicted from the full peer table. */
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
     if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
     this.tombstoneScanner?.removePeer(peer);
     this.dissemination?.onPeerRemoved?.(peer, neighbor);
+    this.membership?.overlay.onPeerRemoved(peer);
   }
 
   // The components that are created on first use.
