@@ -97,7 +97,7 @@ export class Node {
     parts.queues = broadcast;
     parts.open(mode, strategy, options, broadcast);
     mode.start(storage?.restored, !simple);
-    this.simpleMode = simple ? new SimpleMode(parts, parts.peers, this.log, options.address) : undefined;
+    this.simpleMode = simple ? new SimpleMode(parts, options.address) : undefined;
     if (!simple) broadcast.start();
     if (options.membership !== undefined) this.membership = this.createMembership(options.membership);
     this.membership?.overlay.rejoin(storage?.restored.members ?? []);
@@ -410,14 +410,7 @@ export class Node {
 
   /** The services for private messages, search and file sharing, which are created on first access. */
   get services(): UnicastServices {
-    this.unicastServices ??= new UnicastServices(
-      this.parts,
-      this.routes,
-      this.discovery,
-      this.fileHost,
-      this.simple,
-      () => this.checkAccepting(),
-    );
+    this.unicastServices ??= new UnicastServices(this.parts, this, this.discovery, this.fileHost);
     return this.unicastServices;
   }
 

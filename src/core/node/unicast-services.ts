@@ -30,19 +30,17 @@ export class UnicastServices {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly routes: RoutingTable,
+    /** `checkAccepting` throws if the node accepts no more messages from its clients. */
+    private readonly node: { readonly routes: RoutingTable; readonly simple: boolean; checkAccepting(): void },
     discovery: RouteDiscovery,
     private readonly fileHost: ((name: string) => FileHost) | undefined,
-    private readonly isSimple: boolean,
-    /** Throws if the node accepts no more messages from its clients. */
-    private readonly checkAccepting: () => void,
   ) {
-    const { context, settings, peers, rumors } = parts;
-    const flood = new SearchFlooder(context, peers);
-    this.router = new RouteRepair(parts, routes, discovery, parts.queues);
+    const { context, settings, rumors } = parts;
+    const flood = new SearchFlooder(parts);
+    this.router = new RouteRepair(parts, node.routes, discovery, parts.queues);
     this.privateMessages = new PrivateMessenger(context, settings, this.router, rumors.log);
     this.ownSearches = new SearchManager(context, settings, flood, this.matchIndex);
-    this.searchRequestHandler = new SearchRequestHandler(context, settings, this.router, flood, this, peers);
+    this.searchRequestHandler = new SearchRequestHandler(parts, this.router, flood, this);
   }
 
   /**
@@ -51,14 +49,14 @@ export class UnicastServices {
    * step, so it must not call back into the node.
    */
   findRoute(destination: string, onEnd: () => void): boolean {
-    const [resolved = destination] = this.routes.resolveDestinations([destination]);
-    if (this.isSimple || this.routes.hasDeparted(resolved)) return false;
+    const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
+    if (this.node.simple || this.node.routes.hasDeparted(resolved)) return false;
     return !this.router.hasRoute(resolved) && this.router.findRoute(resolved, onEnd);
   }
 
   /** Returns whether a private message to a name that a user typed can be sent without waiting. */
   hasRoomFor(destination: string): boolean {
-    const [resolved = destination] = this.routes.resolveDestinations([destination]);
+    const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
     return this.router.hasRoomFor(resolved);
   }
 
@@ -70,16 +68,16 @@ export class UnicastServices {
    *   or BACKLOG_FULL unless `hasRoomFor` the destination.
    */
   sendPrivate(text: string, destination: string): number {
-    this.checkAccepting();
+    this.node.checkAccepting();
     validateMessageText(text);
     this.parts.rumors.log.checkDiskSpace();
-    const [resolved = destination] = this.routes.resolveDestinations([destination]);
+    const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
     return this.privateMessages.send(text, resolved);
   }
 
   /** The searches that this node has started. Throws INVALID_STATE in simple mode. */
   get searches(): SearchManager {
-    if (this.isSimple)
+    if (this.node.simple)
       throw new PeersterError(
         'INVALID_STATE',
         'search is not available in simple mode; start the node without --simple',
@@ -95,7 +93,7 @@ export class UnicastServices {
       throw new PeersterError('UNSUPPORTED', 'file sharing is not available: this node has no file storage');
     const finder = {
       holders: (metahash: string) => this.matchIndex.holders(metahash),
-      searchByMetahash: (metahash: string) => void (this.isSimple || this.ownSearches.searchByMetahash(metahash)),
+      searchByMetahash: (metahash: string) => void (this.node.simple || this.ownSearches.searchByMetahash(metahash)),
     };
     this.fileSharing = new FileSharing(context, settings, this.fileHost(context.name), this.router, finder);
     return this.fileSharing;
@@ -108,7 +106,7 @@ export class UnicastServices {
 
   /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
   receive(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | undefined {
-    this.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
+    this.node.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
     if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isReflected(packet, from)) {
       this.checkAddress(packet.origin, from);
       return 'no-route';
@@ -133,7 +131,7 @@ export class UnicastServices {
    */
   private isReflected({ origin }: DataRequest | SearchRequest, from: Peer): boolean {
     const { peers } = this.parts;
-    return peers.isUnvalidated(from) && this.routes.nextHop(origin) !== from;
+    return peers.isUnvalidated(from) && this.node.routes.nextHop(origin) !== from;
   }
 
   /**

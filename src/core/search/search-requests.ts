@@ -3,17 +3,16 @@
 //
 // searches.ts implements the node that starts a search.
 
+import type { NodeComponents } from '../delivery/components.js';
 import { fingerprint } from '../hashing/fingerprint.js';
 import { fromHex } from '../hashing/hash.js';
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
-import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
-import type { Context, PacketRouter, Peer } from '../protocol/context.js';
+import type { PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { type SearchRequest, type SearchResult, searchReply, searchRequest, searchResult } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
-import type { Settings } from '../protocol/settings.js';
 import { utf8Length } from '../protocol/utf8.js';
 
 /**
@@ -24,48 +23,46 @@ export class SearchRequestHandler {
   private readonly rateLimiter: RateLimiter;
 
   constructor(
-    private readonly context: Context,
-    private readonly settings: Settings,
+    private readonly parts: NodeComponents,
     private readonly router: PacketRouter,
     private readonly flood: SearchFlooder,
     private readonly files: SearchableFiles,
-    private readonly peers: Pick<Peers, 'isUnvalidated' | 'sendBudgetFor'>,
   ) {
-    this.recentRequests = new RecentRequests(settings.searchDedupWindow);
-    this.rateLimiter = new RateLimiter(settings.searchRate, settings.searchRate);
+    this.recentRequests = new RecentRequests(parts.settings.searchDedupWindow);
+    this.rateLimiter = new RateLimiter(parts.settings.searchRate, parts.settings.searchRate);
   }
 
   /** Handles a search request. Returns the drop reason if the request was dropped or a reply could not be sent. */
   receive(request: SearchRequest, from: Peer): DropReason | undefined {
-    const { name, now } = this.context;
+    const { name, now } = this.parts.context;
     if (request.origin === name) return 'duplicate';
     if (keywordBytes(request) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
     // Apply the rate limit before recording the request, so that a copy from a less busy neighbor is still accepted.
     if (!this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
     this.flood.send(
-      limitBudget(request, this.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
+      limitBudget(request, this.parts.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
       from,
     );
     return this.reply(request, from);
   }
 
   private refuse(limit: LimitName): DropReason {
-    this.context.outbox.onLimit?.(limit);
+    this.parts.context.outbox.onLimit?.(limit);
     return 'busy';
   }
 
   private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
-    const { hopLimit, maxSearchReplyBytes } = this.settings;
+    const { hopLimit, maxSearchReplyBytes } = this.parts.settings;
     // The amplification limit may cap the reply size. Use only half of the allowance for results, because the reply
     // also contains the names of both nodes.
-    const bytes = Math.min(maxSearchReplyBytes, this.peers.sendBudgetFor(from) / 2);
-    if (keywords.length > LIMITS.searchKeywords) this.context.outbox.onLimit?.('searchKeywords');
+    const bytes = Math.min(maxSearchReplyBytes, this.parts.peers.sendBudgetFor(from) / 2);
+    if (keywords.length > LIMITS.searchKeywords) this.parts.context.outbox.onLimit?.('searchKeywords');
     let count = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
       count += results.length + trees.length;
       if (count > LIMITS.searchMatches) return this.refuse('searchMatches');
-      const dropReason = this.router.send(searchReply(this.context.name, origin, hopLimit, results, trees));
+      const dropReason = this.router.send(searchReply(this.parts.context.name, origin, hopLimit, results, trees));
       if (dropReason !== undefined) return dropReason;
     }
     return undefined;
@@ -181,19 +178,15 @@ function contains(name: string, keyword: string): boolean {
 export class SearchFlooder {
   private random: Random | undefined;
 
-  constructor(
-    private readonly context: Context,
-    private readonly neighbors: Pick<Peers, 'all' | 'sendBudgetFor'>,
-  ) {}
+  constructor(private readonly parts: NodeComponents) {}
 
   /** Sends a request to the eligible neighbors other than `except`, which is the peer that the request came from. */
   send({ origin, budget, keywords }: SearchRequest, except: Peer | undefined): void {
-    const others = [...this.neighbors.all].filter(
-      (peer) => peer !== except && this.neighbors.sendBudgetFor(peer) >= MAX_PROBE_BYTES,
-    );
-    this.random ??= this.context.random.fork('search');
+    const { peers } = this.parts;
+    const others = [...peers.all].filter((peer) => peer !== except && peers.sendBudgetFor(peer) >= MAX_PROBE_BYTES);
+    this.random ??= this.parts.context.random.fork('search');
     splitBudget(budget, others.length, this.random).forEach((share, at) => {
-      if (share > 0) this.context.outbox.send(searchRequest(origin, share, keywords), others[at] as Peer);
+      if (share > 0) this.parts.context.outbox.send(searchRequest(origin, share, keywords), others[at] as Peer);
     });
   }
 }
