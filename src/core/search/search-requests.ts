@@ -36,14 +36,12 @@ export class SearchRequestHandler {
   receive(request: SearchRequest, from: Peer): DropReason | undefined {
     const { name, now } = this.parts.context;
     if (request.origin === name) return 'duplicate';
-    if (keywordBytes(request) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
+    if (keywordBytes(request.keywords) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
     // Apply the rate limit before recording the request, so that a copy from a less busy neighbor is still accepted.
     if (!this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
-    this.flood.send(
-      limitBudget(request, this.parts.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
-      from,
-    );
+    const maxBudget = this.parts.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget;
+    this.flood.send({ ...request, budget: Math.min(request.budget, maxBudget) }, from);
     return this.reply(request, from);
   }
 
@@ -69,11 +67,7 @@ export class SearchRequestHandler {
   }
 }
 
-function limitBudget({ origin, budget, keywords }: SearchRequest, maxBudget: number): SearchRequest {
-  return searchRequest(origin, Math.min(budget, maxBudget), keywords);
-}
-
-function keywordBytes({ keywords }: SearchRequest): number {
+export function keywordBytes(keywords: readonly string[]): number {
   return keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0);
 }
 

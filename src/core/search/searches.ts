@@ -7,14 +7,14 @@
 
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import type { Context } from '../protocol/context.js';
-import { limitError, PeersterError } from '../protocol/errors.js';
+import { invalidRequest, limitError } from '../protocol/errors.js';
 import type { DropReason, Match, SearchEndReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import { utf8Length } from '../protocol/utf8.js';
-import { matchesSearch, type SearchFlooder } from './search-requests.js';
+import { keywordBytes, matchesSearch, type SearchFlooder } from './search-requests.js';
 
 /**
  * Runs the searches that this node starts. It sends each request, repeats it with a larger budget if necessary, and
@@ -194,16 +194,15 @@ export class SearchManager implements Timer {
 
 function checkQuery(keywords: readonly string[], budget: number): void {
   if (keywords.length === 0)
-    throw new PeersterError('INVALID_REQUEST', 'a search requires at least one keyword; use "*" to match every file');
-  if (keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0) > LIMITS.searchKeywordBytes)
+    throw invalidRequest('a search requires at least one keyword; use "*" to match every file');
+  if (keywordBytes(keywords) > LIMITS.searchKeywordBytes)
     throw limitError(
       'INVALID_REQUEST',
       'searchKeywordBytes',
       `the keywords exceed ${LIMITS.searchKeywordBytes} bytes in total; use fewer keywords`,
     );
   if (!Number.isSafeInteger(budget) || budget < 0)
-    throw new PeersterError(
-      'INVALID_REQUEST',
+    throw invalidRequest(
       `invalid budget ${budget}: must be an integer between 0 (expand the search automatically) and 2^53 - 1`,
     );
 }
@@ -229,7 +228,8 @@ export class Search {
    */
   readonly matches: Match[] = [];
   private readonly newest = new Map<string, Match>();
-  private readonly fullMatchCounter = new FullMatchCounter();
+  /** The newest match under any file name, keyed by metahash and then by node name. */
+  private readonly files = new Map<string, Map<string, Match>>();
   /** Approximate memory use of the matches, measured in chunk map entries (see `weightOf`). */
   weight = 0;
 
@@ -245,7 +245,9 @@ export class Search {
   }
 
   get fullMatchCount(): number {
-    return this.fullMatchCounter.count;
+    let count = 0;
+    for (const holders of this.files.values()) count += countFullMatches([...holders.values()]);
+    return count;
   }
 
   /** The limit that prevents the search from storing more matches, if any. */
@@ -262,7 +264,8 @@ export class Search {
     this.weight += weightOf(match);
     this.newest.set(key, match);
     this.matches.push(match);
-    this.fullMatchCounter.add(match);
+    const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
+    this.files.set(match.metahash, holders.set(match.node, match));
     return true;
   }
 }
@@ -287,43 +290,20 @@ function weightOf({ chunks }: Match): number {
 
 const MATCH_WEIGHT = 64;
 
-function isFullMatch({ chunks, chunkCount }: Match): boolean {
-  return chunks.length === chunkCount;
-}
-
 function hasSameChunks(a: Match, b: Match): boolean {
   if (a.chunkCount !== b.chunkCount || a.chunks.length !== b.chunks.length) return false;
   return a.chunks.every((chunk, at) => chunk === b.chunks[at]);
 }
 
 /**
- * Counts full matches. Each node that has all chunks of a file counts once. If no node has the whole file but several
- * nodes together do, the file counts once.
+ * Counts the full matches of one file. Each node that has all chunks counts once. If no node has the whole file but
+ * several nodes together do, the file counts once.
  */
-class FullMatchCounter {
-  /** The newest match, keyed by metahash and then by node name. */
-  private readonly files = new Map<string, Map<string, Match>>();
-
-  add(match: Match): void {
-    const holders = this.files.get(match.metahash) ?? new Map<string, Match>();
-    this.files.set(match.metahash, holders.set(match.node, match));
-  }
-
-  get count(): number {
-    let count = 0;
-    for (const holders of this.files.values()) count += countOf([...holders.values()]);
-    return count;
-  }
-}
-
-function countOf(holders: readonly Match[]): number {
-  const complete = holders.filter(isFullMatch).length;
-  return complete > 0 ? complete : isCompleteTogether(holders) ? 1 : 0;
-}
-
-function isCompleteTogether(holders: readonly Match[]): boolean {
+function countFullMatches(holders: readonly Match[]): number {
+  const complete = holders.filter(({ chunks, chunkCount }) => chunks.length === chunkCount).length;
+  if (complete > 0) return complete;
   const chunkCount = Math.max(...holders.map((match) => match.chunkCount));
-  return new Set(holders.flatMap(({ chunks }) => chunks)).size >= chunkCount;
+  return new Set(holders.flatMap(({ chunks }) => chunks)).size >= chunkCount ? 1 : 0;
 }
 
 /**
