@@ -31,7 +31,7 @@ interface StrategyContextViewOptions {
 export class StrategyContextView implements StrategyContext {
   readonly random: Random;
   private readonly timers: StrategyTimers;
-  private readonly values: PeerValues<unknown>[] = [];
+  private readonly values: Map<Peer, unknown>[] = [];
 
   constructor(
     private readonly parts: NodeComponents,
@@ -110,40 +110,20 @@ export class StrategyContextView implements StrategyContext {
     this.options.record?.(this.name, name, value);
   }
 
+  /** Stores one strategy-defined value per neighbor. Values for peers that are not neighbors are discarded. */
   perPeer<T>(create: (peer: Peer) => T): PerPeer<T> {
-    const values = new PeerValues(create, (peer) => this.parts.peers.has(peer));
+    const values = new Map<Peer, T>();
     this.values.push(values);
-    return values;
+    const set = (peer: Peer, value: T): T => {
+      if (this.parts.peers.has(peer)) values.set(peer, value);
+      return value;
+    };
+    return { set, get: (peer) => (values.has(peer) ? (values.get(peer) as T) : set(peer, create(peer))) };
   }
 
   /** Deletes the strategy's per-peer values for a removed peer. */
   removePeer(peer: Peer): void {
-    for (const values of this.values) values.removePeer(peer);
-  }
-}
-
-/** Stores one strategy-defined value per neighbor. Values for peers that are not neighbors are discarded. */
-class PeerValues<T> implements PerPeer<T> {
-  private readonly values = new Map<Peer, T>();
-
-  constructor(
-    private readonly create: (peer: Peer) => T,
-    private readonly isNeighbor: (peer: Peer) => boolean,
-  ) {}
-
-  get(peer: Peer): T {
-    if (this.values.has(peer)) return this.values.get(peer) as T;
-    const value = this.create(peer);
-    this.set(peer, value);
-    return value;
-  }
-
-  set(peer: Peer, value: T): void {
-    if (this.isNeighbor(peer)) this.values.set(peer, value);
-  }
-
-  removePeer(peer: Peer): void {
-    this.values.delete(peer);
+    for (const values of this.values) values.delete(peer);
   }
 }
 
