@@ -315,7 +315,7 @@ export class Node {
    */
   checkStartup(areSeedsKnown: () => boolean): void {
     if (this.membership !== undefined)
-      this.startupCheck ??= new StartupCheck(this.parts, this.membership, this.broadcast, areSeedsKnown);
+      this.startupCheck ??= new StartupCheck(this.parts, this.membership.overlay, this.broadcast, areSeedsKnown);
   }
 
   /** The condition that a starting member is waiting for. Without `checkStartup`, a member waits only for a seed. */

@@ -211,7 +211,7 @@ describe('an address probe', () => {
     const node = member(['1']).wait(1_000);
     node.run(({ membership }) => membership?.setAddress('1'));
     const { membership } = node.wait(10_000).node;
-    expect([membership?.hasJoined, membership?.hasReachedAllSeeds]).toEqual([true, true]);
+    expect([membership?.hasJoined, membership?.overlay.selection.hasReachedAllSeeds]).toEqual([true, true]);
   });
 
   test('of a seed does not count as joining if the responder publishes the address of this node', () => {

@@ -33,14 +33,12 @@ export class Membership {
   private readonly table: MemberTable;
   /** This node's links. Only the node itself and its host should use this field. */
   readonly overlay: Overlay;
-  private seeds: readonly string[];
 
   /** @throws PeersterError with code INVALID_REQUEST if the tags are invalid. */
   constructor(context: MembershipContext, connections: Connections, options: MembershipOptions, host: OverlayHost) {
     this.table = new MemberTable(context, connections, validateTags(options.tags));
     this.overlay = new Overlay(context, this.table, host);
     this.table.listener = this.overlay;
-    this.seeds = options.seeds;
     this.overlay.setSeeds(options.seeds, options.isSeed);
   }
 
@@ -95,7 +93,7 @@ export class Membership {
 
   setAddress(address: string): void {
     this.table.update({ address });
-    this.overlay.onAddressChanged();
+    this.overlay.selection.onAddressChanged();
   }
 
   /** Returns the names of the reachable members that publish an address, excluding this node. */
@@ -105,7 +103,6 @@ export class Membership {
 
   /** Replaces the seeds, for example because their host names resolve to new addresses. */
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
-    this.seeds = addresses;
     this.overlay.setSeeds(addresses, isSeed);
   }
 
@@ -113,7 +110,7 @@ export class Membership {
   listRejoinAddresses(): readonly RejoinAddress[] {
     if (!this.table.self.choosesNeighbors) return [];
     const members = this.table.reachable.filter(({ choosesNeighbors }) => choosesNeighbors);
-    return this.overlay.lost.listForNextRun(members);
+    return this.overlay.selection.lost.listForNextRun(members);
   }
 
   /**
@@ -131,7 +128,7 @@ export class Membership {
     const listed = this.find(name);
     if (listed?.state === 'alive')
       throw refuse('INVALID_STATE', 'the member is alive; stop it, or wait until it is reported as failed');
-    const { epoch, address = '' } = listed ?? this.overlay.lost.find(name) ?? {};
+    const { epoch, address = '' } = listed ?? this.overlay.selection.lost.find(name) ?? {};
     if (epoch === undefined)
       throw refuse('UNKNOWN_NODE', 'this node has no member with that name; check the name, or use another member');
     this.table.forceLeave({ name, epoch, address });
@@ -144,12 +141,7 @@ export class Membership {
 
   /** Returns whether the member at a seed address, or at an address passed to `join`, has accepted this node. */
   hasReached(address: string): boolean {
-    return this.overlay.hasReached(address);
-  }
-
-  /** Whether every seed belongs to this node's part of the cluster. */
-  get hasReachedAllSeeds(): boolean {
-    return this.seeds.every((address) => this.hasReached(address));
+    return this.overlay.selection.hasReached(address);
   }
 
   /** Whether the node has reached a seed, is a seed itself, or has rejoined the members of its previous run. */

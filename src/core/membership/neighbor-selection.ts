@@ -93,6 +93,11 @@ export class NeighborSelection {
     return [...this.seeds.keys(), ...this.joins.keys()].some((address) => this.hasReached(address));
   }
 
+  /** Whether every seed belongs to this node's part of the cluster. */
+  get hasReachedAllSeeds(): boolean {
+    return [...this.seeds.keys()].every((address) => this.hasReached(address));
+  }
+
   /** Returns whether the user has asked for the contact, as a seed or in a call to `join`. */
   isRequested(contact: Contact): boolean {
     return this.seeds.get(contact.address) === contact || this.joins.get(contact.address)?.contact === contact;

@@ -35,7 +35,6 @@ import { AddressProbes } from './address-probes.js';
 import { type Dial, Dialer } from './dialer.js';
 import type { LinkState, LinkStateListener, MembershipContext } from './link-state.js';
 import { type LinkEnd, type MemberLink, MemberLinks } from './links.js';
-import type { LostMembers } from './lost-members.js';
 import { NeighborSelection } from './neighbor-selection.js';
 import { findRedundantLink } from './shedding.js';
 import { Stamps } from './stamps.js';
@@ -58,7 +57,7 @@ export class Overlay implements LinkStateListener, Timer {
   private readonly stamps: Stamps;
   private readonly links: MemberLinks;
   private readonly dialer: Dialer;
-  private readonly selection: NeighborSelection;
+  readonly selection: NeighborSelection;
   /**
    * The addresses of members that are no longer neighbors, with the earliest time at which to check whether the address
    * still runs membership, in milliseconds.
@@ -115,14 +114,6 @@ export class Overlay implements LinkStateListener, Timer {
   join(addresses: readonly string[]): void {
     this.selection.join(addresses);
     this.startChoosing();
-  }
-
-  hasReached(address: string): boolean {
-    return this.selection.hasReached(address);
-  }
-
-  get lost(): LostMembers {
-    return this.selection.lost;
   }
 
   /** Dials a member, even if both nodes have enough neighbors. The link may be shed like any other. */
@@ -184,12 +175,8 @@ export class Overlay implements LinkStateListener, Timer {
     if (state === 'alive') this.isJoined = this.hasJoined;
   }
 
-  onAddressChanged(): void {
-    this.selection.onAddressChanged();
-  }
-
   onDeparture(epoch: string): void {
-    this.lost.onDeparted(epoch);
+    this.selection.lost.onDeparted(epoch);
   }
 
   onLeaving(): void {

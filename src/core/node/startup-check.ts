@@ -12,7 +12,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import { STALL_TIMEOUT_MS } from '../delivery/stall-detector.js';
 import { solicitStatus } from '../delivery/statuses.js';
-import type { Membership } from '../membership/membership.js';
+import type { Overlay } from '../membership/overlay.js';
 import { Capability, historyPacket, type Status } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { backOff, type Timer } from '../protocol/timers.js';
@@ -57,7 +57,7 @@ export class StartupCheck implements Timer {
   /** @param areSeedsKnown Returns whether the host has resolved the addresses of all seeds. */
   constructor(
     private readonly parts: NodeComponents,
-    private readonly membership: Membership,
+    private readonly overlay: Overlay,
     private readonly broadcast: StartupHost,
     private readonly areSeedsKnown: () => boolean,
   ) {
@@ -97,21 +97,21 @@ export class StartupCheck implements Timer {
   }
 
   private findWait(now: number): StartupWait | undefined {
-    const { membership } = this;
+    const { overlay } = this;
     const { peers, settings } = this.parts;
-    if (!membership.hasJoined) return { kind: 'seed' };
+    if (!overlay.hasJoined) return { kind: 'seed' };
     const isEarly = now - this.changedAt < NEIGHBOR_WAIT_MS;
     if (this.sources.size === 0) {
       // Without a link, the only seeds that count as reached are this node's own addresses.
-      if (!membership.hasReachedAllSeeds || !this.areSeedsKnown())
-        return { kind: membership.overlay.hasHadLink ? 'relink' : 'seed' };
-      const expectsLinks = membership.overlay.isAwaitingFirstLink || peers.count > 0;
+      if (!overlay.selection.hasReachedAllSeeds || !this.areSeedsKnown())
+        return { kind: overlay.hasHadLink ? 'relink' : 'seed' };
+      const expectsLinks = overlay.isAwaitingFirstLink || peers.count > 0;
       return expectsLinks && isEarly ? { kind: 'neighbors' } : undefined;
     }
     // The first neighbor may have just started too, and have no history.
-    const wantedLinks = Math.min(settings.minNeighbors, membership.overlay.listLinkCandidates().length);
+    const wantedLinks = Math.min(settings.minNeighbors, overlay.listLinkCandidates().length);
     const isConnected =
-      membership.hasReachedAllSeeds && membership.overlay.knowsAllMembers && this.sources.size >= wantedLinks;
+      overlay.selection.hasReachedAllSeeds && overlay.knowsAllMembers && this.sources.size >= wantedLinks;
     const pending = [...this.sources.values()].filter(({ isListed, targets }) => !isListed || targets.size > 0);
     // A broken neighbor is ignored if the node has caught up with another neighbor.
     const areAllStalled = pending.every(({ progressedAt }) => now - progressedAt >= STALL_TIMEOUT_MS);
@@ -130,7 +130,7 @@ export class StartupCheck implements Timer {
     const wasAlone = this.sources.size === 0;
     for (const peer of this.sources.keys()) if (!peers.isLinked(peer)) this.sources.delete(peer);
     for (const { peer } of peers.neighbors) {
-      const member = this.membership.overlay.memberAt(peer);
+      const member = this.overlay.memberAt(peer);
       if (member === undefined) continue;
       // The fingerprint that would start the scan may have been lost.
       if (!this.sources.has(peer)) this.broadcast.scanTombstones(peer);

@@ -20,7 +20,7 @@ const forceLeave = (cluster: EmulatedCluster, at: number, name: string) =>
   cluster.network.act(at, ({ membership }) => membership?.forceLeave(name));
 
 const listNodesThatDial = (cluster: EmulatedCluster, name: string) =>
-  cluster.running.filter((node) => cluster.membershipOf(node).overlay.lost.find(name) !== undefined);
+  cluster.running.filter((node) => cluster.membershipOf(node).overlay.selection.lost.find(name) !== undefined);
 
 describe('a forced leave', () => {
   test.each([
