@@ -11,9 +11,8 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import { STALL_TIMEOUT_MS } from '../delivery/stall-detector.js';
-import { solicitStatus } from '../delivery/statuses.js';
 import type { Overlay } from '../membership/overlay.js';
-import { Capability, historyPacket, type Status } from '../protocol/packet.js';
+import { historyPacket, type Status } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { backOff, type Timer } from '../protocol/timers.js';
 import { countWanted } from './catch-up.js';
@@ -166,11 +165,9 @@ export class StartupCheck implements Timer {
   private requestPage(source: Source, after: string, peer: Peer): void {
     // `Join` needs an earlier state of the vector, and would mistake the reply for its own.
     if (this.broadcast.join?.isDone === false) return;
-    const { context, peers, vector } = this.parts;
+    const { context, vector } = this.parts;
     source.requestedAt = context.now;
-    if (peers.hasCapability(peer, Capability.history))
-      context.outbox.send(historyPacket('list', [], vector.capabilities, after, 0), peer);
-    else solicitStatus(this.parts, peer);
+    context.outbox.send(historyPacket('list', [], vector.capabilities, after, 0), peer);
   }
 }
 
