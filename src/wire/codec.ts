@@ -24,6 +24,7 @@ import {
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import {
+  type Checkpoint,
   type ClusterFields,
   type Dialect,
   isBulkPacket,
@@ -331,7 +332,7 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
 
 /** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
 export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
-  if (isRumor(packet) || (packet.kind === 'bundle' && packet.tree === undefined)) return encodeRumors(packet);
+  if (isRumor(packet) || (packet.kind === 'bundle' && !packet.tree && !packet.checkpoint)) return encodeRumors(packet);
   const size = writePacket(packet, dialect, 0);
   const bytes = allocateDatagram(size);
   if (size > MAX_LOOP_COPY_BYTES) bytes.set(scratch.subarray(0, size));
@@ -476,19 +477,23 @@ export interface Bundle {
    * `Capability.trees`.
    */
   readonly tree: TreeStatus | undefined;
+  /** The checkpoint that follows the rumors, which is processed last. */
+  readonly checkpoint: Checkpoint | undefined;
 }
 
-export function bundle(rumors: readonly Rumor[], tree?: TreeStatus): Bundle {
-  return { kind: 'bundle', rumors, tree };
+export function bundle(rumors: readonly Rumor[], tree?: TreeStatus, checkpoint?: Checkpoint): Bundle {
+  return { kind: 'bundle', rumors, tree, checkpoint };
 }
 
 const BUNDLE_RUMORS = 0x0a;
 const BUNDLE_TREE = 0x12;
-const BUNDLE_KNOWN = 0b110;
+const BUNDLE_CHECKPOINT = 0x1a;
+const BUNDLE_KNOWN = 0b1110;
 
 function readBundle(reader: ProtobufReader, isShared: boolean): Bundle {
   const rumors: Rumor[] = [];
   let tree: TreeStatus | undefined;
+  let checkpoint: Checkpoint | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === BUNDLE_RUMORS) {
@@ -499,9 +504,13 @@ function readBundle(reader: ProtobufReader, isShared: boolean): Bundle {
       const outer = reader.enter();
       tree = readTreeStatus(reader);
       reader.leave(outer);
+    } else if (tag === BUNDLE_CHECKPOINT) {
+      const outer = reader.enter();
+      checkpoint = CHECKPOINT_FORMAT.read(reader);
+      reader.leave(outer);
     } else reader.skip(tag, BUNDLE_KNOWN);
   }
-  return bundle(rumors, tree);
+  return bundle(rumors, tree, checkpoint);
 }
 
 /** Returns the number of bytes that a rumor adds to a bundle. */
@@ -514,12 +523,16 @@ export function writeRumorField(target: Uint8Array, offset: number, tag: number,
   return writeRumor(written, target, writeVarint(target, writeVarint(target, offset, tag), rumorSize(written)));
 }
 
-function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, offset: number): number {
+function writeBundle({ rumors, tree, checkpoint }: Bundle, target: Uint8Array, offset: number): number {
   let end = offset;
   for (const each of rumors) end = writeRumorField(target, end, BUNDLE_RUMORS, each);
-  if (tree === undefined) return end;
-  const body = beginLengthDelimitedField(target, end, BUNDLE_TREE);
-  return endLengthDelimitedField(target, body, writeTreeStatus(tree, target, body));
+  if (tree !== undefined) {
+    const body = beginLengthDelimitedField(target, end, BUNDLE_TREE);
+    end = endLengthDelimitedField(target, body, writeTreeStatus(tree, target, body));
+  }
+  if (checkpoint === undefined) return end;
+  const body = beginLengthDelimitedField(target, end, BUNDLE_CHECKPOINT);
+  return endLengthDelimitedField(target, body, CHECKPOINT_FORMAT.write(checkpoint, target, body));
 }
 
 /**
@@ -537,7 +550,7 @@ export function countRumors(datagram: WirePacket): number {
 export function unbundle(datagram: WirePacket): readonly Packet[] {
   if (datagram.kind === 'strategyMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
   if (datagram.kind !== 'bundle') return isPathPacket(datagram) ? [] : [datagram];
-  return datagram.tree === undefined ? datagram.rumors : [...datagram.rumors, datagram.tree];
+  return [...datagram.rumors, datagram.tree, datagram.checkpoint].filter((packet) => packet !== undefined);
 }
 
 const TREE_ENTRIES = 0x0a;

@@ -214,6 +214,7 @@ export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Pee
   if (datagram.kind === 'bundle') {
     node.receiveBundle(datagram.rumors, from, bytes);
     if (datagram.tree !== undefined) node.receive(datagram.tree, from, datagram.rumors.length === 0 ? bytes : 0);
+    if (datagram.checkpoint !== undefined) node.receive(datagram.checkpoint, from, 0);
   } else if (datagram.kind === 'strategyMessage')
     for (const [index, packet] of unbundle(datagram).entries()) node.receive(packet, from, index === 0 ? bytes : 0);
   else node.receive(datagram, from, bytes);
@@ -279,10 +280,7 @@ export class BundlingQueue {
     if (batches === undefined) return;
     for (const [to, list] of batches) {
       const bundleBytes = this.bundleBytesFor(list, to, node);
-      for (const batch of list) {
-        sendBatch(batch, bundleBytes, (datagram) => send(datagram, to));
-        if (batch.checkpoint !== undefined) send(batch.checkpoint, to);
-      }
+      for (const batch of list) sendBatch(batch, bundleBytes, (datagram) => send(datagram, to));
     }
   }
 
@@ -291,10 +289,10 @@ export class BundlingQueue {
     const overheadBytes = context.outbox.overheadBytes ?? 0;
     const maxBytes = settings.maxBundleBytes - overheadBytes;
     const standardBytes = Math.min(maxBytes, STANDARD_BUNDLE_BYTES - overheadBytes);
-    if (!batches.some(({ rumors, trees }) => rumors.length > 0 && rumors.length + trees.length > 1))
-      return standardBytes;
+    if (!batches.some((batch) => batch.rumors.length > 0 && countPackets(batch) > 1)) return standardBytes;
     let bytes = 0;
-    for (const { rumors, trees } of batches) {
+    for (const { rumors, trees, checkpoint } of batches) {
+      if (checkpoint !== undefined) bytes += encodedSize(checkpoint);
       if (trees[0] !== undefined) bytes += encodedSize(trees[0]);
       for (const rumor of rumors) bytes += rumorSizeInBundle(rumor);
     }
@@ -414,32 +412,34 @@ function addToBatch(batches: Map<Peer, PeerBatch[]>, packet: Rumor | TreeStatus 
  * Splits a batch into datagrams of up to about `maxBytes` bytes. A datagram with a single packet is not wrapped in a
  * bundle.
  */
-export function sendBatch(
-  { rumors, trees }: PeerBatch,
-  maxBytes: number,
-  send: (datagram: Packet | Bundle) => void,
-): void {
+export function sendBatch(batch: PeerBatch, maxBytes: number, send: (datagram: Packet | Bundle) => void): void {
+  const { rumors, trees, checkpoint } = batch;
   // In the common case of a single packet, no sizes need to be computed.
-  if (rumors.length + trees.length === 1) return send((rumors[0] ?? trees[0]) as Packet);
+  if (countPackets(batch) === 1) return send((rumors[0] ?? trees[0] ?? checkpoint) as Packet);
   let from = 0;
   let bytes = 0;
   for (let index = 0; index < rumors.length; index++) {
     const size = rumorSizeInBundle(rumors[index] as Rumor);
     if (index > from && bytes + size > maxBytes) {
-      send(bundleIfNeeded(rumors.slice(from, index), undefined));
+      send(bundleIfNeeded(rumors.slice(from, index)));
       from = index;
       bytes = 0;
     }
     bytes += size;
   }
   const rest = from === 0 ? rumors : rumors.slice(from);
-  const [tree, ...more] = trees;
-  const isTreeAlone = tree !== undefined && (rest.length === 0 || bytes + encodedSize(tree) > maxBytes);
-  if (rest.length > 0) send(bundleIfNeeded(rest, isTreeAlone ? undefined : tree));
-  if (isTreeAlone) send(tree);
-  more.forEach(send);
+  /** Returns the packet if it fits in the last bundle. */
+  const attach = <P extends Packet>(packet: P | undefined): P | undefined =>
+    packet !== undefined && rest.length > 0 && (bytes += encodedSize(packet)) <= maxBytes ? packet : undefined;
+  const attached = [attach(trees[0]), attach(checkpoint)] as const;
+  if (rest.length > 0) send(bundleIfNeeded(rest, ...attached));
+  for (const packet of [...trees, checkpoint]) if (packet !== undefined && !attached.includes(packet)) send(packet);
 }
 
-function bundleIfNeeded(rumors: readonly Rumor[], tree: TreeStatus | undefined): Packet | Bundle {
-  return rumors.length === 1 && tree === undefined ? (rumors[0] as Rumor) : bundle(rumors, tree);
+function countPackets({ rumors, trees, checkpoint }: PeerBatch): number {
+  return rumors.length + trees.length + (checkpoint === undefined ? 0 : 1);
+}
+
+function bundleIfNeeded(rumors: readonly Rumor[], tree?: TreeStatus, checkpoint?: Checkpoint): Packet | Bundle {
+  return rumors.length === 1 && !tree && !checkpoint ? (rumors[0] as Rumor) : bundle(rumors, tree, checkpoint);
 }

@@ -161,8 +161,11 @@ test.each([0, 1_300, 1_360, 1_390, 3_000])(
       rumor('Ann', at + 1, text),
     );
     const sent: (Packet | Bundle)[] = [];
-    sendBatch({ rumors, trees }, 1_400, (datagram) => sent.push(datagram));
-    expect(sent.flatMap(unbundle)).toEqual([...rumors, ...trees]);
+    const checkpoint = { kind: 'checkpoint', number: 1, entries: [] } as const;
+    sendBatch({ rumors, trees, checkpoint }, 1_400, (datagram) => sent.push(datagram));
+    const packets = sent.flatMap(unbundle);
+    expect(packets.filter(({ kind }) => kind !== 'checkpoint')).toEqual([...rumors, ...trees]);
+    expect(packets.filter(({ kind }) => kind !== 'tree')).toEqual([...rumors, checkpoint]);
     const shared = sent.filter(({ kind }) => kind === 'bundle');
     expect(Math.max(...shared.map(encodedSize))).toBeLessThan(1_410);
     expect(sent.length).toBeLessThan(18); // The small number of datagrams shows that most rumors were bundled.

@@ -127,7 +127,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
 
   /** Asks a peer to send this node's missing rumors ahead of any other rumors. */
   private request(peer: Peer): void {
-    if (this.parts.peers.hasCapability(peer, Capability.streams))
+    if (this.parts.peers.hasCapability(peer, Capability.history))
       sendHistory(this.parts, 'query', [historyRequest(this.parts.context.name, this.nextId)], peer);
   }
 

@@ -25,6 +25,7 @@ import {
   type BulkPacket,
   Capability,
   type Checkpoint,
+  STANDARD_CAPABILITIES,
   type StatusContent,
   type StatusPacket,
   statusOf,
@@ -143,7 +144,7 @@ export class Broadcast {
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
       return this.dissemination?.delivery.onCheckpointReport(packet, from);
     }
-    peers.addCapability(from, Capability.bundles | Capability.streams);
+    peers.addCapability(from, STANDARD_CAPABILITIES);
     if (peers.isUnvalidated(from)) {
       challengeIfUnvalidated(this.parts, from);
       return 'unsolicited';

@@ -269,7 +269,7 @@ export interface IdRange {
 
 /**
  * A `checkpoint` follows the rumors of a stream and asks which of them are missing. A `checkpointReport` answers it
- * with the same number and the same origins. Sent only to peers that announced `Capability.streams`.
+ * with the same number and the same origins. Sent only to peers that announced `Capability.bundles`.
  */
 export interface Checkpoint {
   readonly kind: 'checkpoint' | 'checkpointReport';
@@ -445,8 +445,8 @@ export type RouteControlPacket = RouteRequest | RouteReply | RouteAck;
 /** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. The value 4 is reserved. */
 export const Capability = {
   /**
-   * The node supports rumor bundles, partial Status packets, fingerprints, multi-block data requests and replies, and
-   * deduplication of private messages by ID.
+   * The node supports rumor bundles, checkpoints, partial Status packets, fingerprints, multi-block data requests and
+   * replies, and deduplication of private messages by ID.
    */
   bundles: 1,
   /** The node disseminates rumors along one tree per origin and understands `TreeStatus` packets. */
@@ -459,8 +459,6 @@ export const Capability = {
   history: 32,
   /** The node reassembles fragments and acknowledges path probes. */
   fragments: 64,
-  /** The node answers checkpoints. Every node that supports fragments does, so the two share a bit. */
-  streams: 64,
   /** Not a capability. The node is about to stop, so other nodes must not rely on it to keep their messages. */
   draining: 128,
   /** Not a capability. The node has skipped rumors, so its next IDs do not prove that it has the earlier rumors. */

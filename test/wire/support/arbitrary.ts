@@ -7,6 +7,7 @@ import { memberUpdate } from '../../../src/core/protocol/member.js';
 import {
   ALL_ORIGINS,
   Capability,
+  type Checkpoint,
   dataReply,
   dataRequest,
   fingerprintPacket,
@@ -124,12 +125,6 @@ const multiBlockReply: fc.Arbitrary<Packet> = fc
 const entry = fc.record({ origin: name, nextId: uint32, age: uint32, isWanted: fc.boolean(), hops: uint32 });
 const tree = fc.array(entry, { maxLength: 20 }).map(treeStatus);
 
-const bundle: fc.Arbitrary<Bundle> = fc.record({
-  kind: fc.constant('bundle' as const),
-  rumors: fc.array(rumors, { maxLength: 20 }),
-  tree: fc.option(tree, { nil: undefined }),
-});
-
 const unicast = fc.oneof(
   fc.tuple(name, uint32, text, name, uint32).map((fields) => privateMessage(...fields)),
   fc.tuple(name, name, uint32, bytes).map((fields) => dataRequest(...fields)),
@@ -186,7 +181,7 @@ const progressEntry = fc.record(
   },
   { requiredKeys: ['origin', 'nextId', 'saved'] },
 );
-const checkpoint: fc.Arbitrary<Packet> = fc.record(
+const checkpoint: fc.Arbitrary<Checkpoint> = fc.record(
   {
     kind: fc.constantFrom('checkpoint', 'checkpointReport'),
     number: fc.maxSafeNat(),
@@ -195,6 +190,16 @@ const checkpoint: fc.Arbitrary<Packet> = fc.record(
   },
   { requiredKeys: ['kind', 'number', 'entries'] },
 );
+
+const bundle: fc.Arbitrary<Bundle> = fc.record({
+  kind: fc.constant('bundle' as const),
+  rumors: fc.array(rumors, { maxLength: 20 }),
+  tree: fc.option(tree, { nil: undefined }),
+  checkpoint: fc.option(
+    checkpoint.map((each) => ({ ...each, kind: 'checkpoint' as const })),
+    { nil: undefined },
+  ),
+});
 
 const historyRange = fc.record({
   origin: name,

@@ -144,6 +144,7 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         bundle: {
           rumors: packet.rumors.map(rumorOf),
           tree: packet.tree === undefined ? undefined : treeOf(packet.tree),
+          checkpoint: packet.checkpoint && toGeneratedPacket(packet.checkpoint, dialect).checkpoint,
         },
       };
   }

@@ -309,7 +309,7 @@ export class PeersterLink extends Link implements Timer {
     const sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= this.findProbeTime(traffic)) this.probe(traffic);
-    if (this.needsCheckpoint(traffic)) this.sendCheckpoint();
+    if (this.needsCheckpoint(traffic)) this.sendCheckpoint(traffic);
     const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, this.findProbeTime(traffic));
     timers.arm(this, Math.max(Math.min(abandonAt, sendAt, askAt), Math.floor(now) + 1));
   }
@@ -354,9 +354,8 @@ export class PeersterLink extends Link implements Timer {
     return isStuck && window.unlistedBytes + this.inFlightBytes > 0;
   }
 
-  sendCheckpoint(): void {
+  private sendCheckpoint({ window, rumors, packets, unanswered }: Traffic): void {
     const { now, outbox } = this.parts.context;
-    const { window, rumors, packets, unanswered } = this.traffic as Traffic;
     if (this.inFlightBytes > 0)
       for (const flight of this.flights.values()) rumors.adopt(flight, this.nextIdOf(flight.origin));
     this.inFlightBytes = 0;
@@ -402,11 +401,11 @@ export class PeersterLink extends Link implements Timer {
     return last.sentAt + Math.min(timeout * 2 ** doublings, Math.max(timeout, ackTimeout));
   }
 
-  /** Sends an empty checkpoint. If its report arrives first, the earlier checkpoints or their reports were lost. */
+  /** Requests another checkpoint. If its report arrives first, the earlier checkpoints or their reports were lost. */
   private probe(traffic: Traffic): void {
     if (++traffic.probeCount > 2) traffic.window.congestion.onPersistentCongestion();
     traffic.packets.repeatRecords();
-    this.sendCheckpoint();
+    traffic.window.requestCheckpoint(this.parts.context.now);
   }
 
   // Reports.

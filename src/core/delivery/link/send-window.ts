@@ -3,7 +3,7 @@
 import { CongestionController, type RoundTripTime } from '../../peers/congestion.js';
 import type { Context } from '../../protocol/context.js';
 
-/** Minimum number of bytes between two checkpoints. With a large window, there are four checkpoints per window. */
+/** Minimum number of bytes between two checkpoints. With a large window, there are up to four per window. */
 const MIN_CHECKPOINT_BYTES = 6_000;
 /** Minimum time after which a checkpoint follows data that does not fill the window, in milliseconds. */
 export const CHECKPOINT_DELAY_MS = 20;
@@ -13,7 +13,6 @@ export const TURN_BYTES = 16_384;
 interface WindowOwner {
   /** Size of the rumors that were sent at once and that no checkpoint has listed. They occupy the window too. */
   readonly inFlightBytes: number;
-  sendCheckpoint(): void;
 }
 
 /** Decides when a link may send, and when a checkpoint must follow. Times are monotonic milliseconds. */
@@ -45,13 +44,13 @@ export class SendWindow {
     return this.readyAt <= this.context.now;
   }
 
-  /** Charges sent data to the window, and follows it with a checkpoint now or later. */
+  /** Charges sent data to the window, and requests the checkpoint that will list it. */
   onSent(bytes: number): void {
     const { now } = this.context;
     this.congestion.onSent(bytes, now);
     this.unlistedBytes += bytes;
-    this.requestCheckpoint(now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
-    if (this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4)) this.link.sendCheckpoint();
+    const isDue = this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4);
+    this.requestCheckpoint(isDue ? now : now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
   }
 
   /** Makes a checkpoint due at `time` or earlier. */
