@@ -76,6 +76,7 @@ export const GOSSIP_SCHEMA = {
   RumorBundle: {
     1: ['rumors', 'RumorMessage'],
     2: ['tree', 'TreeStatus'],
+    3: ['checkpoint', 'Checkpoint'],
   },
   TreeStatus: {
     1: ['entries', 'TreeEntry'],
@@ -228,6 +229,7 @@ export const GOSSIP_SCHEMA = {
     2: ['echo', 'uint32'],
     3: ['hash', 'uint32'],
     4: ['type', 'uint32'],
+    5: ['echo_delay', 'uint32'],
     9: ['time', 'uint53'],
   },
   Fragment: {

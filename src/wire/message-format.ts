@@ -292,6 +292,7 @@ export const KEEPALIVE_FORMAT = new MessageFormat<Keepalive>(keepalive(0, 0, 0),
   echo: omitDefault(uint32(2)),
   hash: omitDefault(uint32(3)),
   type: omitDefault(uint32(4)),
+  echoDelay: omitDefault(uint32(5)),
   time: omitDefault(uint53(9)),
 });
 

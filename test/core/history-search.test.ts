@@ -17,6 +17,7 @@ function startSearch() {
     context,
     settings: DEFAULT_SETTINGS,
     rumors: { nextIdOf: () => 1 },
+    peers: { longestLag: 0 },
     vector: { capabilities: 0 },
     sendDirectly: ignore,
   };

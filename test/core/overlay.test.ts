@@ -284,7 +284,7 @@ describe('a link', () => {
 
   test('times out despite replayed keepalives', () => {
     const node = linked();
-    const replayed = keepalive(1, lastKeepalive(node.wait(1_000)).stamp, 0);
+    const replayed = keepalive(100, lastKeepalive(node.wait(1_000)).stamp, 0);
     for (let step = 0; step < 5; step++) node.receive(a, replayed).wait(500);
     expect(node.node.neighbors).toEqual([]);
   });
@@ -292,7 +292,8 @@ describe('a link', () => {
   test('times out despite keepalives that were withheld and arrive one by one', () => {
     const node = linked().wait(2_000);
     const withheld = node.takePackets('keepalive').map(({ packet }, at) => keepalive(at + 1, packet.stamp, 0));
-    for (const packet of withheld.slice(0, 7)) node.receive(a, packet).wait(1_000);
+    // At first, these keepalives look like a growing queue. They stop counting when their echoes are 20 s old.
+    for (const packet of withheld.slice(0, 15)) node.receive(a, packet).wait(2_000);
     expect(node.node.neighbors).toEqual([]);
   });
 

@@ -115,7 +115,7 @@ describe('holding packets', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
     // The second of the three attempts finds the first copy still in the care of the link.
-    expect(node.wait(10_000).takePackets('private')).toHaveLength(2);
+    expect(node.wait(15_000).takePackets('private')).toHaveLength(2);
     expect(node.takeEvents('route-repair').at(-1)?.step).toBe('undelivered');
     expect(node.wait(60_000).takeSent()).toEqual([]);
   });

@@ -391,7 +391,8 @@ export class ProgressTracker implements Timer {
     const needsReport = origins.length + ranges.length > 0;
     if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
     // A drain gives up on a neighbor after a silence of `ackTimeout`, so several attempts must fit in that time.
-    progress.onQuery(context.now, queryTimeoutOf(neighbor), settings.ackTimeout / (this.scope === 'all' ? 5 : 1));
+    const maxTimeout = settings.ackTimeout / (this.scope === 'all' ? 5 : 1) + neighbor.lag;
+    progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     if (needsStatus) this.requestStatus(neighbor);
     for (const { origin, lastId } of ranges) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
     if (needsReport) this.node.delivery.links.open(peer)?.query({ number: progress.queryCount, origins, ranges });

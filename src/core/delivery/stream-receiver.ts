@@ -77,7 +77,7 @@ export class StreamReceiver {
       );
       room -= missing.length;
       const isWanted = rumors.find(origin) !== undefined || rumors.wantsOrigin(origin, end, from);
-      const isRefused = !(isWanted && isReady(origin) && this.grant(origin, end, from));
+      const isRefused = !isReady(origin) || (end > 0 && !(isWanted && this.grant(origin, end, from)));
       return { origin, nextId: rumors.nextIdOf(origin), ranges: missing, isRefused };
     });
     const received = packets?.[0] && this.parts.peers.find(from)?.received?.list(packets[0]);
@@ -161,10 +161,11 @@ export class StreamReceiver {
    * origin may also wait for its turn while its supplier delivers other origins.
    */
   private isStalled({ peer, progressAt, longestPause }: Supplier): boolean {
-    const { context, settings } = this.parts;
-    if (context.now - progressAt >= MAX_STALL_FACTOR * settings.ackTimeout) return true;
+    const { context, peers, settings } = this.parts;
+    const timeout = settings.ackTimeout + 2 * peers.lagOf(peer);
+    if (context.now - progressAt >= MAX_STALL_FACTOR * timeout) return true;
     const busyAt = Math.max(progressAt, this.busyAt.get(peer) ?? progressAt);
-    return context.now - busyAt >= Math.max(settings.ackTimeout, 2 * longestPause);
+    return context.now - busyAt >= Math.max(timeout, 2 * longestPause);
   }
 }
 

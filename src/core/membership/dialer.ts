@@ -7,6 +7,7 @@
 //
 // Only the dialer retransmits. A node that cannot receive never gets past the hello, so it changes no state elsewhere.
 
+import { LONG_ROUND_TRIP_MS } from '../peers/neighbor.js';
 import type { Peer } from '../protocol/context.js';
 import { type Handshake, HandshakeFlag, HandshakeType, handshake } from '../protocol/link-packet.js';
 import type { MembershipContext } from './link-state.js';
@@ -62,7 +63,7 @@ export interface DialerHost {
 
 /** The handshakes that this node has started. */
 export class Dialer {
-  /** Time for which each half of a handshake may take, and for which its stamps are valid, in milliseconds. */
+  /** Time for which each half of a handshake may take unless the listener is slow, in milliseconds. */
   readonly timeout: number;
   /** The round-trip time of the latest hello that was answered, in milliseconds. */
   roundTrip = 0;
@@ -110,7 +111,7 @@ export class Dialer {
    * than the one that was dialed.
    */
   match({ type, echo }: Handshake, from: Peer): Dial | undefined {
-    const isEchoed = ({ offset }: Dial): boolean => this.stamps.ageOf(echo, offset) <= this.timeout;
+    const isEchoed = ({ offset }: Dial): boolean => this.stamps.ageOf(echo, offset) <= MAX_HANDSHAKE_AGE_MS;
     const dial = this.dials.get(from);
     // A late redirect for an earlier handshake must not end the handshake that insists on a link to the same member.
     if (type === HandshakeType.redirect && (dial?.requestStamp === undefined || echo < dial.requestStamp))
@@ -133,9 +134,11 @@ export class Dialer {
       dial.offset = this.stamps.offsetFor(from);
       this.dials.set(from, dial);
     }
-    dial.expiresAt = dial.contact.retryAt = now + this.timeout;
+    // A late challenge comes from an overloaded listener, which needs more time and fewer packets.
+    const lag = this.roundTrip > LONG_ROUND_TRIP_MS ? this.roundTrip : 0;
+    dial.expiresAt = dial.contact.retryAt = now + this.timeout + 2 * lag;
     dial.sendAt = now;
-    dial.retryInterval = MIN_RETRY_INTERVAL_MS;
+    dial.retryInterval = Math.max(MIN_RETRY_INTERVAL_MS, lag / 2);
   }
 
   end({ peer }: Dial): void {
@@ -180,6 +183,9 @@ export class Dialer {
     if (retryInterval < MAX_RETRY_INTERVAL_MS) dial.retryInterval = Math.min(2 * retryInterval, MAX_RETRY_INTERVAL_MS);
   }
 }
+
+/** Time for which the stamps of a handshake are valid, in milliseconds. It allows for a long receive queue. */
+export const MAX_HANDSHAKE_AGE_MS = 20_000;
 
 /** The bounds of `Dialer.timeout`, in milliseconds. Between them, the timeout equals `linkTimeout`. */
 const MIN_DIAL_TIMEOUT_MS = 2_500;

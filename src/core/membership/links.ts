@@ -1,16 +1,16 @@
 // The established links of a member, and the keepalives that monitor them (J5 to J7 in docs/reference/protocol.md).
 //
-// A link is confirmed by every new keepalive that echoes a recent stamp of this node. Merely receiving packets is not
-// enough, so a link that works in only one direction fails at both ends, and neither a replayed nor a delayed
-// keepalive keeps a link alive. If a confirmation is overdue, the node sends many probes in quick succession, so that
-// packet loss alone is very unlikely to break the link.
+// A link is confirmed by every new keepalive that echoes a recent stamp of this node, so a replayed keepalive does not
+// keep a link alive. If a link works in only one direction, the end that receives nothing closes it. If a neighbor is
+// silent, the node sends many probes in quick succession, so that packet loss alone is very unlikely to break the link.
 //
-// Keepalives also wait in the receive queues of overloaded nodes, where probes add to the load. There are two signs of
-// that: many probes are answered after all, or the neighbor's gossip arrives while its keepalives do not. The link then
-// counts as congested for a while, which stretches its timeouts.
+// Keepalives also wait in the receive queues of overloaded nodes, where probes would add to the load. A neighbor whose
+// gossip still arrives therefore does not count as silent. The stamps also show how long keepalives are queued, and a
+// node whose queue is long stretches its timeouts, like the local health multiplier of Lifeguard (arXiv:1707.00788).
 //
 // Invariant: there is at most one link per peer and one link per epoch.
 
+import { LONG_ROUND_TRIP_MS } from '../peers/neighbor.js';
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import { type Keepalive, KeepaliveType, keepalive, SHORT_STAMP_RANGE } from '../protocol/link-packet.js';
@@ -25,6 +25,8 @@ export interface MemberLink extends LinkedMember {
   isFixed: boolean;
   /** The neighbor's latest stamp, modulo `SHORT_STAMP_RANGE`. */
   stamp: number;
+  /** The tick at which `stamp` arrived. */
+  receivedTick: number;
   /** The tick of the latest stamp that the neighbor has echoed. */
   echoedTick: number;
   /** Time of the last confirmation, in milliseconds. */
@@ -33,12 +35,8 @@ export interface MemberLink extends LinkedMember {
   lostTime: number;
   /** Time of the last probe, in milliseconds. */
   probedAt: number;
-  /** Time of the neighbor's last keepalive, even if it confirmed nothing, in milliseconds. */
-  receivedAt: number;
-  /** Number of keepalives other than probes that have confirmed the link in the current round. */
-  replyCount: number;
-  /** Time until which a confirmation gets stretched timeouts, in milliseconds. */
-  congestedUntil: number;
+  /** Time for which the last confirmation was queued, in milliseconds. */
+  queuingDelay: number;
 }
 
 /** Interval at which a keepalive includes the wall clock, in milliseconds. The other keepalives stay small. */
@@ -46,11 +44,13 @@ const CLOCK_INTERVAL_MS = 15_000;
 /** Maximum difference between the clocks of two neighbors that causes no warning, in milliseconds. */
 const MAX_SKEW_MS = 10_000;
 
-/** Number of replies in one round of keepalives that marks a link as congested, and the duration of the mark. */
-const CONGESTED_REPLIES = 10;
-const CONGESTED_MS = 30_000;
-/** Factor by which the timeouts of a congested link are stretched. */
-const CONGESTED_FACTOR = 2;
+/** Queuing delay above which the timeouts are stretched in proportion, in milliseconds, and the largest factor. */
+const TOLERATED_DELAY_MS = 250;
+const MAX_STRETCH = 4;
+/** Amount by which a measured delay shrinks in each millisecond, because a lasting delay is a property of the path. */
+const DELAY_DECAY = 0.05;
+/** Maximum age of an echo, and maximum time for which gossip can replace a confirmation, in units of `linkTimeout`. */
+const MAX_UNCONFIRMED_TIMEOUTS = 8;
 
 /** Why a link ended. */
 export type LinkEnd = 'timeout' | 'closed';
@@ -64,6 +64,8 @@ export class MemberLinks {
   /** Time without a confirmation after which a link is probed, in milliseconds. */
   private readonly probeDelay: number;
   private readonly probeInterval: number;
+  /** The longest recent queuing delay on any link, in milliseconds. */
+  private peakDelay = 0;
   /** Time from which the next keepalive on each link includes the wall clock. A new link has no entry. */
   private readonly clockDueAt = new WeakMap<MemberLink, number>();
 
@@ -98,7 +100,7 @@ export class MemberLinks {
 
   isHealthy(link: MemberLink): boolean {
     return (
-      (this.context.now - link.confirmedAt) / stretchOf(link) <
+      (this.context.now - this.silentSince(link)) / this.stretch <
       this.probeDelay + (this.probeInterval * PROBES_PER_TIMEOUT) / 3
     );
   }
@@ -122,7 +124,7 @@ export class MemberLinks {
   }
 
   /** Processes a neighbor's keepalive. Returns false if the keepalive is forged or older than a previous one. */
-  receive(link: MemberLink, { stamp, echo, hash, type, time }: Keepalive): boolean {
+  receive(link: MemberLink, { stamp, echo, echoDelay, hash, type, time }: Keepalive): boolean {
     const { now, settings } = this.context;
     const { tick } = this.stamps;
     const age = ticksBetween(echo, link.offset + tick);
@@ -133,20 +135,39 @@ export class MemberLinks {
     }
     if (ticksBetween(link.stamp, stamp) >= SHORT_STAMP_RANGE / 2) return false;
     // An old echo confirms nothing, but its keepalive is still answered. Two nodes that were both paused have no other.
-    const isRecent = age * STAMP_TICK_MS <= stretchOf(link) * (settings.linkTimeout + settings.keepaliveInterval);
+    const isRecent = age * STAMP_TICK_MS <= MAX_UNCONFIRMED_TIMEOUTS * settings.linkTimeout;
     if (isRecent && stamp !== link.stamp) {
+      this.measureDelay(link, ticksBetween(link.stamp, stamp) * STAMP_TICK_MS);
       link.confirmedAt = now;
       link.lostTime = 0;
-      if (type === KeepaliveType.plain && ++link.replyCount >= CONGESTED_REPLIES)
-        link.congestedUntil = now + CONGESTED_MS;
+      this.sampleRoundTrip(link, age - echoDelay);
       if (time > 0) this.checkClock(link, time, age * STAMP_TICK_MS);
     }
     link.echoedTick = tick - age;
+    if (stamp !== link.stamp) link.receivedTick = tick;
     link.stamp = stamp;
-    link.receivedAt = now;
     if (type === KeepaliveType.probe) this.send(link, KeepaliveType.plain);
     this.table.onNeighborHash(link.peer, hash);
     return true;
+  }
+
+  /** Compares the time between two confirmations with the time between their stamps. */
+  private measureDelay(link: MemberLink, sendIntervalMs: number): void {
+    const growth = (1 - DELAY_DECAY) * (this.context.now - link.confirmedAt) - sendIntervalMs;
+    link.queuingDelay = Math.min(Math.max(0, link.queuingDelay + growth), (MAX_STRETCH + 1) * TOLERATED_DELAY_MS);
+    this.peakDelay = Math.max(this.peakDelay, link.queuingDelay);
+  }
+
+  /** Keeps a long round-trip estimate current while no data is sent. Stamps are too coarse for a short one. */
+  private sampleRoundTrip({ peer }: MemberLink, ticks: number): void {
+    const rtt = this.peers.find(peer)?.rtt;
+    const ms = (Math.max(0, ticks) + 1) * STAMP_TICK_MS;
+    if (rtt !== undefined && Math.max(ms, rtt.latest, rtt.smoothed) > LONG_ROUND_TRIP_MS) rtt.addSample(ms);
+  }
+
+  /** The factor by which all timeouts are currently stretched. */
+  private get stretch(): number {
+    return Math.min(MAX_STRETCH, 1 + Math.floor(this.peakDelay / TOLERATED_DELAY_MS));
   }
 
   /** Warns if a neighbor's clock differs from this node's. The keepalive was in transit for at most `maxDelayMs`. */
@@ -166,7 +187,15 @@ export class MemberLinks {
 
   send(link: MemberLink, type: number, time = 0): void {
     const stamp = (link.offset + this.stamps.tick) % SHORT_STAMP_RANGE;
-    this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type, time), link.peer);
+    const echoDelay = this.stamps.tick - link.receivedTick;
+    this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type, time, echoDelay), link.peer);
+  }
+
+  /** Allows for the round trip that the first keepalive needs if the handshake has been very slow. */
+  onEstablished(link: MemberLink, roundTrip: number): void {
+    if (roundTrip <= this.probeDelay) return;
+    link.confirmedAt += roundTrip;
+    this.sampleRoundTrip(link, roundTrip / STAMP_TICK_MS);
   }
 
   /**
@@ -186,7 +215,7 @@ export class MemberLinks {
     const { now, settings } = this.context;
     for (const link of this.all) {
       if (link.lostTime >= settings.linkTimeout) continue;
-      const lost = Math.min(ms, now - link.confirmedAt);
+      const lost = Math.min(ms, Math.max(0, now - link.confirmedAt));
       link.confirmedAt += lost;
       link.lostTime += lost;
     }
@@ -196,12 +225,13 @@ export class MemberLinks {
   poll(): number {
     const { now, settings } = this.context;
     const isKeepaliveDue = now >= this.keepaliveAt;
-    if (isKeepaliveDue) this.keepaliveAt = now + settings.keepaliveInterval;
+    if (isKeepaliveDue) {
+      this.keepaliveAt = now + settings.keepaliveInterval;
+      this.peakDelay = Math.max(0, this.peakDelay - DELAY_DECAY * settings.keepaliveInterval);
+    }
     let next = this.keepaliveAt;
     for (const link of this.all) {
-      if (isKeepaliveDue) link.replyCount = 0;
-      if (this.isHeardUnconfirmed(link)) link.congestedUntil = now + CONGESTED_MS;
-      const expiresAt = link.confirmedAt + stretchOf(link) * settings.linkTimeout;
+      const expiresAt = this.silentSince(link) + this.stretch * settings.linkTimeout;
       if (now >= expiresAt) {
         this.onEnd(link, 'timeout');
         continue;
@@ -215,22 +245,18 @@ export class MemberLinks {
     return next;
   }
 
-  /** Returns whether the neighbor's gossip has arrived while a confirmation was long overdue. */
-  private isHeardUnconfirmed(link: MemberLink): boolean {
-    const overdueAt = link.confirmedAt + (stretchOf(link) * (this.probeDelay + this.context.settings.linkTimeout)) / 2;
-    return (
-      this.context.now > overdueAt && (this.peers.find(link.peer)?.heardAt ?? 0) > Math.max(overdueAt, link.receivedAt)
-    );
+  /** Returns the time of the last confirmation, or of the last gossip that has arrived since the next one was due. */
+  private silentSince({ peer, confirmedAt }: MemberLink): number {
+    const { keepaliveInterval, linkTimeout } = this.context.settings;
+    const heardAt = this.peers.find(peer)?.heardAt ?? 0;
+    if (heardAt <= confirmedAt + keepaliveInterval) return confirmedAt;
+    return Math.min(heardAt, confirmedAt + MAX_UNCONFIRMED_TIMEOUTS * linkTimeout);
   }
 
   private probeTimeOf(link: MemberLink): number {
-    const stretch = stretchOf(link);
-    return Math.max(link.confirmedAt + stretch * this.probeDelay, link.probedAt + stretch * this.probeInterval);
+    const { stretch } = this;
+    return Math.max(this.silentSince(link) + stretch * this.probeDelay, link.probedAt + stretch * this.probeInterval);
   }
-}
-
-function stretchOf({ confirmedAt, congestedUntil }: MemberLink): number {
-  return confirmedAt < congestedUntil ? CONGESTED_FACTOR : 1;
 }
 
 /** Returns the number of ticks from one stamp to a later one, modulo `SHORT_STAMP_RANGE`. */

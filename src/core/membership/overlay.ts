@@ -32,7 +32,7 @@ import {
 import type { MemberRecord, MemberState, RejoinAddress } from '../protocol/member.js';
 import type { Timer } from '../protocol/timers.js';
 import { AddressProbes } from './address-probes.js';
-import { type Dial, Dialer } from './dialer.js';
+import { type Dial, Dialer, MAX_HANDSHAKE_AGE_MS } from './dialer.js';
 import type { LinkState, LinkStateListener, MembershipContext } from './link-state.js';
 import { type LinkEnd, type MemberLink, MemberLinks } from './links.js';
 import { NeighborSelection } from './neighbor-selection.js';
@@ -267,7 +267,7 @@ export class Overlay implements LinkStateListener, Timer {
     const link = this.links.find(from);
     if (link !== undefined) {
       const isValid = this.links.receive(link, packet);
-      if (isValid) peers.onKeepalive(from);
+      if (link.confirmedAt === this.context.now) peers.onKeepalive(from);
       return isValid;
     }
     // The sender may have accepted this node's request in a packet that was lost.
@@ -287,7 +287,7 @@ export class Overlay implements LinkStateListener, Timer {
     const { type, stamp, echo } = packet;
     if (type === HandshakeType.hello || type === HandshakeType.request) {
       const offset = this.stamps.offsetFor(from);
-      if (type === HandshakeType.request && this.stamps.ageOf(echo, offset) <= 2 * this.dialer.timeout)
+      if (type === HandshakeType.request && this.stamps.ageOf(echo, offset) <= MAX_HANDSHAKE_AGE_MS)
         return this.onRequest(packet, from, offset);
       this.context.outbox.send(handshake(HandshakeType.challenge, offset + this.stamps.tick, stamp), from);
       return true;
@@ -417,18 +417,18 @@ export class Overlay implements LinkStateListener, Timer {
       offset,
       isFixed: isFixed || toMember?.isFixed === true,
       stamp: stamp % SHORT_STAMP_RANGE,
+      receivedTick: this.stamps.tick,
       echoedTick: echo - offset,
       confirmedAt: this.context.now,
       lostTime: 0,
-      receivedAt: 0,
-      replyCount: 0,
-      congestedUntil: 0,
+      queuingDelay: 0,
       probedAt: Number.NEGATIVE_INFINITY,
     };
     links.add(link);
     this.hasHadLink = true;
     this.formerNeighbors.delete(this.table.connections.addressOf(peer));
     this.host.peers.link(peer, name, capabilities);
+    links.onEstablished(link, this.stamps.ageOf(echo, offset));
     this.selection.onLinkUp();
     this.table.onLinkUp(link);
     this.host.onLinked(peer);

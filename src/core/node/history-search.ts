@@ -7,10 +7,12 @@
 //
 // The searches that are waiting at the same time share a `Sweep`, so that one datagram covers many origins.
 
+import { setBounded } from '../collections.js';
 import type { NodeComponents } from '../delivery/components.js';
 import { describes } from '../delivery/statuses.js';
 import type { Overlay } from '../membership/overlay.js';
 import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import type { MemberRecord } from '../protocol/member.js';
 import { type HistoryRange, historyPacket, MAX_HISTORY_RANGES } from '../protocol/packet.js';
 import { backOff, type Timer } from '../protocol/timers.js';
@@ -65,6 +67,8 @@ export class HistorySearch implements Timer {
   /** The searches of the next sweep by origin. */
   private queued = new Map<string, OriginSearch>();
   private sweep: Sweep | undefined;
+  /** For the epoch of each live member whose query has timed out, the start of that query. */
+  private readonly silentSince = new Map<string, number>();
   /** The member that was last chosen for a link, and the earliest time at which another member may be chosen. */
   private chosen = { epoch: '', until: 0 };
 
@@ -124,6 +128,7 @@ export class HistorySearch implements Timer {
     const query = [...(sweep?.queries ?? [])].find(({ peer }) => peer === from);
     if (sweep === undefined || query === undefined) return;
     const { member, origins } = query;
+    this.silentSince.delete(member.epoch);
     for (const range of ranges) {
       const { origin, firstId, nextId } = range;
       const search = sweep.searches.get(origin);
@@ -151,9 +156,25 @@ export class HistorySearch implements Timer {
     context.timers.arm(this, now + Math.min(RETRY_INTERVAL_MS, settings.historyTimeout / MIN_ATTEMPTS));
     for (const search of sweep.searches.values()) if (!this.isMissing(search.request)) this.end(sweep, search);
     for (const query of sweep.queries)
-      if (now >= query.startedAt + settings.historyTimeout || (now >= query.retryAt && !this.send(sweep, query)))
-        this.endQuery(sweep, query);
+      if (this.hasTimedOut(query) || (now >= query.retryAt && !this.send(sweep, query))) this.endQuery(sweep, query);
     this.proceed(sweep);
+  }
+
+  /** Returns the name of a member that has not answered the current sweep's query about an origin. */
+  findUnanswered(origin: string): string | undefined {
+    return [...(this.sweep?.queries ?? [])].find(({ origins }) => origins.has(origin))?.member.name;
+  }
+
+  /**
+   * Returns whether to give up on a member. A live member is probably overloaded, and may have the only copy. It gets
+   * the long timeout only once, because this node may also be unable to reach it.
+   */
+  private hasTimedOut({ member: { epoch }, startedAt }: Query): boolean {
+    const { context, settings } = this.parts;
+    const isAwaited = !this.silentSince.has(epoch) && this.overlay.findLinkCandidate(epoch) !== undefined;
+    if (context.now < startedAt + settings.historyTimeout * (isAwaited ? LIVE_TIMEOUT_FACTOR : 1)) return false;
+    if (isAwaited) setBounded(this.silentSince, epoch, startedAt, LIMITS.memberRecords);
+    return true;
   }
 
   private enqueue(search: OriginSearch): OriginSearch {
@@ -165,7 +186,7 @@ export class HistorySearch implements Timer {
 
   /** Asks further members while the window has room, and ends the sweep if no member is left. */
   private proceed(sweep: Sweep): void {
-    const { context, settings } = this.parts;
+    const { context, peers, settings } = this.parts;
     const { searches, queries } = sweep;
     const window = Math.ceil(MAX_DATAGRAMS_IN_FLIGHT / Math.ceil(searches.size / MAX_HISTORY_RANGES));
     while (searches.size > 0 && queries.size < window) {
@@ -174,8 +195,8 @@ export class HistorySearch implements Timer {
       const query = { member, startedAt: context.now, retryAt: 0, origins: new Set(searches.keys()), peer: undefined };
       if (this.send(sweep, query)) queries.add(query);
     }
-    const mayGrow = (): boolean =>
-      context.now < sweep.grewAt + settings.historyTimeout && !this.overlay.knowsAllMembers;
+    const timeout = settings.historyTimeout + MIN_ATTEMPTS * peers.longestLag;
+    const mayGrow = (): boolean => context.now < sweep.grewAt + timeout && !this.overlay.knowsAllMembers;
     if (searches.size > 0 && (queries.size > 0 || mayGrow())) return;
     for (const search of searches.values()) this.end(sweep, search);
     for (const query of queries) this.endQuery(sweep, query);
@@ -199,8 +220,8 @@ export class HistorySearch implements Timer {
 
   /** Sends the unanswered part of a query. Returns false if nothing is left to ask, or the address is unusable. */
   private send({ searches }: Sweep, query: Query): boolean {
-    const { connections, context, settings, vector } = this.parts;
-    query.retryAt = context.now + backOff(context.now - query.startedAt, 0, settings.historyTimeout);
+    const { connections, context, peers, settings, vector } = this.parts;
+    query.retryAt = context.now + backOff(context.now - query.startedAt, peers.longestLag, settings.historyTimeout);
     const requests = [...query.origins].flatMap((origin) => searches.get(origin)?.request ?? []);
     if (requests.length === 0) return false;
     query.peer = this.overlay.neighborOf(query.member.epoch) ?? connections?.open(query.member.address);
@@ -243,6 +264,9 @@ const MAX_DATAGRAMS_IN_FLIGHT = 32;
 /** Initial interval at which an unanswered query is repeated, in milliseconds, and the minimum number of attempts. */
 const RETRY_INTERVAL_MS = 250;
 const MIN_ATTEMPTS = 4;
+
+/** Time to wait for the answer of a live member, as a multiple of `historyTimeout`. */
+const LIVE_TIMEOUT_FACTOR = 12;
 
 /** Minimum interval between links to different members, in milliseconds. One link usually serves many searches. */
 const LINK_INTERVAL_MS = 1_000;

@@ -186,7 +186,7 @@ export class History implements Timer {
     if (wait === undefined || !this.isWaitingFor(origin)) return undefined;
     const overlay = this.node.membership?.overlay;
     const { peer = this.findUnanswered(wait), epoch = '' } = this.findOffer(wait) ?? {};
-    if (peer === undefined) return wait.search?.dialed.at(-1)?.member.name;
+    if (peer === undefined) return wait.search?.dialed.at(-1)?.member.name ?? this.memberSearch?.findUnanswered(origin);
     return (overlay?.findLinkCandidate(epoch) ?? overlay?.memberAt(peer))?.name ?? formatAddress(peer);
   }
 
@@ -377,10 +377,11 @@ export class History implements Timer {
    */
   fire(now: number): void {
     const due = [...this.waits.values()].filter(({ dueAt }) => dueAt <= now);
+    const lag = this.parts.peers.longestLag;
     for (const wait of due) {
       if (this.nextIdOf(wait.origin) === wait.missingId) this.advance(wait);
       else this.waits.delete(wait.origin);
-      wait.dueAt = this.findNextRound(wait, now);
+      wait.dueAt = Math.max(this.findNextRound(wait, now), now + lag);
     }
     this.ask(due.filter(({ origin }) => this.waits.has(origin)));
     if (this.waits.size === 0) this.joinOrder = undefined;

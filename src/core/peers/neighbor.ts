@@ -26,6 +26,9 @@ export const NeighborFlag = {
   linked: 32,
 } as const;
 
+/** Round-trip time above which a member gets announcements and requests at most once per round trip, in milliseconds. */
+export const LONG_ROUND_TRIP_MS = 250;
+
 /** What a node knows about one neighbor. Times are monotonic milliseconds. */
 export class Neighbor {
   /** The name that the peer has stated. Only Peerster nodes state their names, which are not authenticated. */
@@ -52,6 +55,15 @@ export class Neighbor {
   private flags = 0;
 
   constructor(readonly peer: Peer) {}
+
+  /**
+   * The round-trip time to a member that responds slowly, and 0 for other neighbors. Packets that bypass the window are
+   * at least this far apart, so that they slow down when queues grow.
+   */
+  get lag(): number {
+    const ms = this.rtt?.latest ?? 0;
+    return ms > LONG_ROUND_TRIP_MS && this.is(NeighborFlag.linked) ? Math.ceil(ms) : 0;
+  }
 
   /** Returns whether the peer has announced a capability. */
   supports(capability: number): boolean {

@@ -28,6 +28,7 @@ import {
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
+import { RoundTripTime } from './congestion.js';
 import { type Neighbor, NeighborFlag } from './neighbor.js';
 import { PeerTable } from './peer-table.js';
 import { addSample, estimateReachability, type Reachability, startRate } from './reachability.js';
@@ -134,6 +135,17 @@ export class Peers extends PeerTable {
     return neighbor === undefined ? 'unknown' : estimateReachability(neighbor, now, this.count, this.settings);
   }
 
+  /** See `Neighbor.lag`. */
+  lagOf(peer: Peer): number {
+    return this.find(peer)?.lag ?? 0;
+  }
+
+  get longestLag(): number {
+    let longest = 0;
+    for (const { lag } of this.neighbors) longest = Math.max(longest, lag);
+    return longest;
+  }
+
   isReachable(peer: Peer): boolean {
     return this.reachability(this.find(peer), this.context.now) === 'reachable';
   }
@@ -163,6 +175,7 @@ export class Peers extends PeerTable {
     neighbor.dialect = 'course';
     // The member may have restarted since its previous handshake.
     if (neighbor.progress !== undefined) neighbor.progress = undefined;
+    neighbor.rtt ??= new RoundTripTime(this.settings.initialRetransmitTimeout);
     neighbor.set(NeighborFlag.linked, true);
     this.setName(neighbor, name);
     if (isNew && outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });

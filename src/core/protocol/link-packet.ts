@@ -65,6 +65,8 @@ export interface Keepalive {
   readonly type: number;
   /** The sender's clock in Unix milliseconds, or 0 if the keepalive omits it. */
   readonly time: number;
+  /** Time since the echoed stamp arrived, in the unit of stamps. */
+  readonly echoDelay: number;
 }
 
 export type LinkPacket = Handshake | Keepalive;
@@ -96,8 +98,9 @@ export function keepalive(
   hash: number,
   type: number = KeepaliveType.plain,
   time = 0,
+  echoDelay = 0,
 ): Keepalive {
-  return { kind: 'keepalive', stamp, echo, hash, type, time };
+  return { kind: 'keepalive', stamp, echo, hash, type, time, echoDelay };
 }
 
 export function isLinkPacket(packet: { readonly kind: string }): packet is LinkPacket {

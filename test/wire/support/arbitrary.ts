@@ -149,7 +149,7 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
     .map(([content, sender, wantsName]) => ({ kind: 'introduction', name: sender, wantsName, content }) as const),
   fc.tuple(uint32, name, uint32).map((fields) => routeRequest(...fields)),
   uint32.map(routeReply),
-  fc.tuple(uint32, uint32, uint32, uint32, fc.maxSafeNat()).map((fields) => keepalive(...fields)),
+  fc.tuple(uint32, uint32, uint32, uint32, fc.maxSafeNat(), uint32).map((fields) => keepalive(...fields)),
   fc
     .tuple(uint32, fc.maxSafeNat(), fc.maxSafeNat(), name, uint32, fc.array(name, { maxLength: 3 }))
     .map(([type, stamp, echo, text, flags, referrals]) =>

@@ -21,6 +21,8 @@ export class Cursor {
   /** Number of times that the rumor `peerNextId` has been lost. */
   losses = 0;
   hasSent = false;
+  /** Whether rumors were queued. If not, the cursor only repairs rumors that were sent at once, and asks for no grant. */
+  isStream = false;
   /** Number of bytes sent since the cursor last yielded to the others. */
   runBytes = 0;
   /** Whether the rumors are history, which follows the order of the log and yields to new rumors. */

@@ -66,6 +66,7 @@ export class RumorQueue {
     } else if (cause !== 'repair' && !cursor.hasUnsent) cursor.next = Math.max(cursor.next, from);
     if (cause === 'push' && cursor.pauses === 0 && !cursor.isHistory)
       cursor.grantedUntil = context.now + settings.ackTimeout;
+    cursor.isStream = true;
     cursor.end = Math.max(cursor.end, to);
     this.refresh(cursor);
   }
@@ -76,7 +77,7 @@ export class RumorQueue {
     if (cursor !== undefined) return cursor;
     const { from = nextId, to = nextId } = this.waiting.get(origin) ?? {};
     this.cursors.set(origin, (cursor = new Cursor(origin, from, to, this.parts.context.now)));
-    cursor.isHistory = this.waiting.delete(origin);
+    cursor.isHistory = cursor.isStream = this.waiting.delete(origin);
     this.refresh(cursor);
     return cursor;
   }
@@ -89,7 +90,8 @@ export class RumorQueue {
   /** Returns the ID after the last rumor of an origin that the queue is responsible for, or 0 if there is none. */
   endOf(origin: Origin): number {
     const cursor = this.cursors.get(origin);
-    return cursor === undefined ? (this.waiting.get(origin)?.to ?? 0) : cursor.isDone ? 0 : cursor.end;
+    if (cursor === undefined) return this.waiting.get(origin)?.to ?? 0;
+    return cursor.isStream && !cursor.isDone ? cursor.end : 0;
   }
 
   remove(origin: Origin): void {

@@ -25,6 +25,8 @@ import { CHECKPOINT_DELAY_MS, type SendWindow, TURN_BYTES } from './send-window.
 
 /** Maximum number of IDs in one span, so that a checkpoint has room for several spans. */
 const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
+/** Maximum number of earlier rumors that the repair of an overdue rumor sends without a grant. */
+const MAX_UNGRANTED_IDS = 4;
 /** Number of times in a row that the neighbor's first missing rumor may be lost before the cursor pauses. */
 const MAX_QUICK_RETRIES = 3;
 /** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
@@ -196,7 +198,10 @@ export class RumorSequence {
     const unlisted = inFlight.filter(({ bytes }) => bytes > 0);
     if (unlisted.length === 0) return;
     const cursor = this.queue.open(origin, peerNextId);
-    if (cursor.isDone) cursor.progressAt = this.parts.context.now;
+    if (cursor.isDone) {
+      cursor.progressAt = this.parts.context.now;
+      cursor.isStream = cursor.isHistory = false;
+    }
     for (const sent of unlisted) {
       const { id } = sent.rumor;
       if (cursor.next >= cursor.end || cursor.next === id) cursor.next = Math.max(cursor.next, id + 1);
@@ -227,7 +232,7 @@ export class RumorSequence {
     if (rest.length > 0) this.window.requestCheckpoint(this.parts.context.now);
     const entries = Array.from(ranges, ([cursor, listed]): CheckpointEntry => {
       cursor.askAt = Number.POSITIVE_INFINITY;
-      return { origin: cursor.origin.name, nextId: cursor.end, ranges: listed, isRefused: false };
+      return { origin: cursor.origin.name, nextId: cursor.isStream ? cursor.end : 0, ranges: listed, isRefused: false };
     });
     return { entries, cursors: [...ranges.keys()], spans };
   }
@@ -280,7 +285,8 @@ export class RumorSequence {
     const { now } = context;
     const { origin, peerNextId } = cursor;
     if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
-    if (nextId < peerNextId) cursor.isHistory = true;
+    // The neighbor is missing more than the rumors that this link has just sent.
+    if (nextId < peerNextId - (cursor.isStream ? 0 : MAX_UNGRANTED_IDS)) cursor.isHistory = cursor.isStream = true;
     if (nextId > peerNextId) cursor.losses = 0;
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
@@ -297,7 +303,7 @@ export class RumorSequence {
     const neededGrant = cursor.isHistory || cursor.hasSent || !cursor.isDone;
     if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
-      cursor.grantedUntil = now + settings.ackTimeout;
+      cursor.grantedUntil = now + settings.ackTimeout + this.parts.peers.lagOf(this.link.peer);
       cursor.askAt = now + CHECKPOINT_DELAY_MS;
       if (nextId < cursor.next) this.askAboutHole(cursor);
     }

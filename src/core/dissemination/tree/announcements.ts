@@ -68,7 +68,7 @@ export class Announcements implements Timer {
       this.waiting = [];
       this.nextDueAt = undefined;
       for (const link of waiting) {
-        const dueAt = link.dueAt as number;
+        const dueAt = Math.max(link.dueAt as number, link.sentAt + this.parts.peers.lagOf(link.peer));
         link.dueAt = undefined;
         if (dueAt <= now) this.send(link);
         else this.sendBy(link, dueAt);

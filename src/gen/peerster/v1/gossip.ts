@@ -315,7 +315,11 @@ export interface RumorBundle {
    * A tree status that the receiver processes after the rumors. Sent only to peers that have announced the trees
    * capability.
    */
-  tree: TreeStatus | undefined;
+  tree:
+    | TreeStatus
+    | undefined;
+  /** A checkpoint that the receiver processes last. */
+  checkpoint: Checkpoint | undefined;
 }
 
 /**
@@ -894,6 +898,10 @@ export interface Keepalive {
     | undefined;
   /** The purpose: 0 for a periodic keepalive or a reply, 1 to request an immediate reply, and 2 to close the link. */
   type?:
+    | number
+    | undefined;
+  /** Time since the sender received the stamp in `echo`, in units of 10 ms. */
+  echoDelay?:
     | number
     | undefined;
   /** The sender's clock, in Unix milliseconds. Most keepalives omit it. It is used only to warn about clock skew. */
@@ -2506,7 +2514,7 @@ export const PreviousEpoch: MessageFns<PreviousEpoch> = {
 };
 
 function createBaseRumorBundle(): RumorBundle {
-  return { rumors: [], tree: undefined };
+  return { rumors: [], tree: undefined, checkpoint: undefined };
 }
 
 export const RumorBundle: MessageFns<RumorBundle> = {
@@ -2516,6 +2524,9 @@ export const RumorBundle: MessageFns<RumorBundle> = {
     }
     if (message.tree !== undefined) {
       TreeStatus.encode(message.tree, writer.uint32(18).fork()).join();
+    }
+    if (message.checkpoint !== undefined) {
+      Checkpoint.encode(message.checkpoint, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -2549,6 +2560,14 @@ export const RumorBundle: MessageFns<RumorBundle> = {
             message.tree = TreeStatus.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.checkpoint = Checkpoint.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2565,6 +2584,7 @@ export const RumorBundle: MessageFns<RumorBundle> = {
     return {
       rumors: globalThis.Array.isArray(object?.rumors) ? object.rumors.map((e: any) => RumorMessage.fromJSON(e)) : [],
       tree: isSet(object.tree) ? TreeStatus.fromJSON(object.tree) : undefined,
+      checkpoint: isSet(object.checkpoint) ? Checkpoint.fromJSON(object.checkpoint) : undefined,
     };
   },
 
@@ -2575,6 +2595,9 @@ export const RumorBundle: MessageFns<RumorBundle> = {
     }
     if (message.tree !== undefined) {
       obj.tree = TreeStatus.toJSON(message.tree);
+    }
+    if (message.checkpoint !== undefined) {
+      obj.checkpoint = Checkpoint.toJSON(message.checkpoint);
     }
     return obj;
   },
@@ -2587,6 +2610,9 @@ export const RumorBundle: MessageFns<RumorBundle> = {
     message.rumors = object.rumors?.map((e) => RumorMessage.fromPartial(e)) || [];
     message.tree = (object.tree !== undefined && object.tree !== null)
       ? TreeStatus.fromPartial(object.tree)
+      : undefined;
+    message.checkpoint = (object.checkpoint !== undefined && object.checkpoint !== null)
+      ? Checkpoint.fromPartial(object.checkpoint)
       : undefined;
     return message;
   },
@@ -5661,7 +5687,7 @@ export const Handshake: MessageFns<Handshake> = {
 };
 
 function createBaseKeepalive(): Keepalive {
-  return { stamp: undefined, echo: undefined, hash: undefined, type: undefined, time: undefined };
+  return { stamp: undefined, echo: undefined, hash: undefined, type: undefined, echoDelay: undefined, time: undefined };
 }
 
 export const Keepalive: MessageFns<Keepalive> = {
@@ -5677,6 +5703,9 @@ export const Keepalive: MessageFns<Keepalive> = {
     }
     if (message.type !== undefined) {
       writer.uint32(32).uint32(message.type);
+    }
+    if (message.echoDelay !== undefined) {
+      writer.uint32(40).uint32(message.echoDelay);
     }
     if (message.time !== undefined) {
       if (BigInt.asUintN(64, message.time) !== message.time) {
@@ -5732,6 +5761,14 @@ export const Keepalive: MessageFns<Keepalive> = {
             message.type = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.echoDelay = reader.uint32();
+            continue;
+          }
           case 9: {
             if (tag !== 72) {
               break;
@@ -5758,6 +5795,11 @@ export const Keepalive: MessageFns<Keepalive> = {
       echo: isSet(object.echo) ? globalThis.Number(object.echo) : undefined,
       hash: isSet(object.hash) ? globalThis.Number(object.hash) : undefined,
       type: isSet(object.type) ? globalThis.Number(object.type) : undefined,
+      echoDelay: isSet(object.echoDelay)
+        ? globalThis.Number(object.echoDelay)
+        : isSet(object.echo_delay)
+        ? globalThis.Number(object.echo_delay)
+        : undefined,
       time: isSet(object.time) ? BigInt(object.time) : undefined,
     };
   },
@@ -5776,6 +5818,9 @@ export const Keepalive: MessageFns<Keepalive> = {
     if (message.type !== undefined) {
       obj.type = Math.round(message.type);
     }
+    if (message.echoDelay !== undefined) {
+      obj.echoDelay = Math.round(message.echoDelay);
+    }
     if (message.time !== undefined) {
       obj.time = message.time.toString();
     }
@@ -5791,6 +5836,7 @@ export const Keepalive: MessageFns<Keepalive> = {
     message.echo = object.echo ?? undefined;
     message.hash = object.hash ?? undefined;
     message.type = object.type ?? undefined;
+    message.echoDelay = object.echoDelay ?? undefined;
     message.time = (object.time !== undefined && object.time !== null) ? BigInt(object.time) : undefined;
     return message;
   },
