@@ -264,13 +264,8 @@ class Node:
                 INVALID_STATE for a topic or bytes outside a cluster; BACKLOG_FULL (code RESOURCE_EXHAUSTED) if the
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can
                 retry after ``metadata["retryAfterSeconds"]``.
-            ValueError: If ``destination`` is empty.
         """
-        request = pb.SendMessageRequest(topic=topic, request_id=request_id)
-        if destination is not None:
-            request.destination = to.name(destination)
-            if not request.destination:
-                raise ValueError("the destination is empty; name a node, or omit destination to publish to all nodes")
+        request = pb.SendMessageRequest(topic=topic, destination=to.name(destination or ""), request_id=request_id)
         if isinstance(text, str):
             request.text = text
         else:
