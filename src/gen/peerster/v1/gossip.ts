@@ -987,8 +987,8 @@ export interface CheckpointEntry {
     | string
     | undefined;
   /**
-   * In a checkpoint, the ID after the last rumor that the sender offers. In a report, the first ID that the receiver
-   * wants.
+   * In a checkpoint, the ID after the last rumor that the sender offers, or 0 if it asks for no grant. In a report, the
+   * first ID that the receiver wants.
    */
   nextId?:
     | number
