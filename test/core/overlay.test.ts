@@ -84,7 +84,7 @@ describe('the link handshake', () => {
 
   test.each([
     ['another address', b, 0],
-    ['an expired challenge', a, 6_000],
+    ['an expired challenge', a, 21_000],
   ])('challenges a request that echoes the stamp of %s', (_, from, delay) => {
     const node = member();
     const { stamp } = lastHandshake(node.receive(a, HELLO));

@@ -183,7 +183,7 @@ function isValidCheckpoint({ kind, entries, packets = [], progress }: Checkpoint
     isSmall &&
     packets.length <= (kind === 'checkpoint' ? 1 : MAX_CHECKPOINT_RANGES) &&
     entries.length <= MAX_CHECKPOINT_ENTRIES &&
-    entries.every(({ origin, nextId }) => isValidName(origin) && nextId >= 1) &&
+    entries.every(({ origin, nextId }) => isValidName(origin) && (nextId >= 1 || kind === 'checkpoint')) &&
     ranges.every(({ from, to }) => from >= 1 && from < to)
   );
 }
