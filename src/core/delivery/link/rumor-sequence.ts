@@ -178,7 +178,7 @@ export class RumorSequence {
 
   private record(cursor: Cursor, id: number, bytes: number, sentAt: number): void {
     const last = this.unlisted.at(-1);
-    const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0;
+    const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0 && !last.wasMissing;
     if (isContinued && id - last.from < MAX_SPAN_IDS && cursor.spans.has(last)) {
       last.to++;
       last.bytes += bytes;
@@ -263,20 +263,22 @@ export class RumorSequence {
     const { now } = this.parts.context;
     const { congestion, rtt } = this.window;
     const { cursor, bytes, sentAt } = span;
-    const missing = ranges
-      .map(({ from, to }) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
-      .filter(({ from, to }) => from < to);
-    if (missing.length > 0 && !this.window.confirmLoss(sentAt, askedAt)) {
-      span.wasMissing = true;
-      return this.addSpan(span);
-    }
-    if (missing.length === 0 && span.wasMissing) rtt.hasSeenReordering = true;
+    const missing = mergeRanges(
+      ranges
+        .map(({ from, to }) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
+        .filter(({ from, to }) => from < to),
+    );
+    // The rumors of a span are assumed to have the same size.
+    const sizeOf = ({ from, to }: IdRange): number => Math.floor((bytes * (to - from)) / (span.to - span.from));
+    const missingBytes = missing.reduce((sum, range) => sum + sizeOf(range), 0);
     cursor.spans.delete(span);
-    if (missing.length > 0) cursor.lost = mergeRanges([...cursor.lost, ...missing]);
-    if (bytes === 0) return;
-    if (missing.length === 0) return congestion.onAcknowledged(bytes, sentAt, now);
-    congestion.onLost(bytes, sentAt, now);
-    if (missing[0]?.from === nextId) cursor.losses++;
+    if (bytes > missingBytes) congestion.onAcknowledged(bytes - missingBytes, sentAt, now);
+    if (missing.length === 0) rtt.hasSeenReordering ||= span.wasMissing === true;
+    else if (this.window.confirmLoss(sentAt, askedAt)) {
+      cursor.lost = mergeRanges([...cursor.lost, ...missing]);
+      if (bytes > 0) congestion.onLost(missingBytes, sentAt, now);
+      if (bytes > 0 && missing[0]?.from === nextId) cursor.losses++;
+    } else for (const range of missing) this.addSpan({ ...span, ...range, bytes: sizeOf(range), wasMissing: true });
   }
 
   /** Moves a cursor to the neighbor's next ID, and applies the grant or refusal. */
