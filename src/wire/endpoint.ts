@@ -301,7 +301,8 @@ export class BundlingQueue {
     if (wanted <= SAFE_PACKET_BYTES || !peers.hasCapability(to, Capability.fragments)) return standardBytes;
     // Probe the standard size in any case, because the path may not carry a larger size.
     const allowed = this.paths().maxPacketBytes(to, wanted) - BUNDLE_HEADER_BYTES;
-    const largeBytes = Math.min(maxBytes, Math.floor(bytes / MIN_LARGE_BUNDLES));
+    const minBundles = peers.find(to)?.rtt?.isShortAndLossless(context.now) ? 1 : MIN_LARGE_BUNDLES;
+    const largeBytes = Math.min(maxBytes, Math.floor(bytes / minBundles));
     if (largeBytes <= standardBytes || allowed < standardBytes) return Math.min(standardBytes, allowed);
     return Math.min(
       largeBytes,
@@ -312,7 +313,8 @@ export class BundlingQueue {
 
 /**
  * Minimum number of bundles that a flush sends to a peer if they exceed the standard size. Congestion control keeps the
- * bursts on a slow or lossy link small, so such a link keeps small datagrams, of which it loses fewer.
+ * bursts on a slow or lossy link small, so such a link keeps small datagrams, of which it loses fewer. A short path
+ * without losses is exempt, because its bursts are small only if the nodes are short of CPU time.
  */
 const MIN_LARGE_BUNDLES = 4;
 

@@ -27,6 +27,10 @@ const TARGET_DELAY_MS = 100;
 const GRANULARITY_MS = 2;
 /** Largest burst that the pacer allows, unless the rate is so high that `GRANULARITY_MS` needs more. */
 const MAX_BURST_BYTES = 49_152;
+/** Maximum round-trip time of a short path, including the neighbor's processing time. */
+const SHORT_PATH_MS = 20;
+/** Time after a loss at which a path counts as lossless again. */
+const LOSSLESS_PERIOD_MS = 10_000;
 
 /** Estimates the round-trip time to a neighbor (RFC 9002, section 5). */
 export class RoundTripTime {
@@ -36,6 +40,8 @@ export class RoundTripTime {
   min = Number.POSITIVE_INFINITY;
   /** Whether a datagram has been seen to overtake an earlier one. */
   hasSeenReordering = false;
+  /** Time at which a loss was last detected. */
+  lostAt = Number.NEGATIVE_INFINITY;
 
   /** @param initialTimeout The probe timeout until the first sample. */
   constructor(initialTimeout: number) {
@@ -62,6 +68,15 @@ export class RoundTripTime {
    */
   get reorderingWindow(): number {
     return Math.max(this.smoothed / (this.hasSeenReordering ? 1 : 8), this.variation, GRANULARITY_MS);
+  }
+
+  /** Returns whether the path is short and has lost nothing recently, as is usual within a data center. */
+  isShortAndLossless(now: number): boolean {
+    return this.min <= SHORT_PATH_MS && this.isLossless(now);
+  }
+
+  isLossless(now: number): boolean {
+    return now - this.lostAt >= LOSSLESS_PERIOD_MS;
   }
 
   get queuingDelay(): number {
@@ -124,6 +139,7 @@ export class CongestionController {
   onLost(bytes: number, sentAt: number, now: number): void {
     const { latest, smoothed, min } = this.rtt;
     const hasQueue = Math.max(latest, smoothed) - min > Math.max(GRANULARITY_MS, min / 4);
+    this.rtt.lostAt = now;
     this.bytesInFlight -= bytes;
     this.reduce(sentAt, now, hasQueue ? MIN_WINDOW_BYTES : LOSSY_WINDOW_BYTES);
   }

@@ -309,7 +309,7 @@ export class PeersterLink extends Link implements Timer {
     const sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= this.findProbeTime(traffic)) this.probe(traffic);
-    if (this.needsCheckpoint(traffic)) this.sendCheckpoint(traffic);
+    if (this.needsCheckpoint(traffic)) this.sendCheckpoint();
     const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, this.findProbeTime(traffic));
     timers.arm(this, Math.max(Math.min(abandonAt, sendAt, askAt), Math.floor(now) + 1));
   }
@@ -354,7 +354,8 @@ export class PeersterLink extends Link implements Timer {
     return isStuck && window.unlistedBytes + this.inFlightBytes > 0;
   }
 
-  private sendCheckpoint({ window, rumors, packets, unanswered }: Traffic): void {
+  sendCheckpoint(): void {
+    const { window, rumors, packets, unanswered } = this.traffic as Traffic;
     const { now, outbox } = this.parts.context;
     if (this.inFlightBytes > 0)
       for (const flight of this.flights.values()) rumors.adopt(flight, this.nextIdOf(flight.origin));

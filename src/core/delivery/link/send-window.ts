@@ -13,6 +13,7 @@ export const TURN_BYTES = 16_384;
 interface WindowOwner {
   /** Size of the rumors that were sent at once and that no checkpoint has listed. They occupy the window too. */
   readonly inFlightBytes: number;
+  sendCheckpoint(): void;
 }
 
 /** Decides when a link may send, and when a checkpoint must follow. Times are monotonic milliseconds. */
@@ -51,6 +52,8 @@ export class SendWindow {
     this.unlistedBytes += bytes;
     const isDue = this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4);
     this.requestCheckpoint(isDue ? now : now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
+    // One checkpoint per flush is cheaper, but a lossy path needs finer feedback.
+    if (isDue && !this.rtt.isLossless(now)) this.link.sendCheckpoint();
   }
 
   /** Makes a checkpoint due at `time` or earlier. */
