@@ -1,8 +1,9 @@
-// The sections of docs/studies/benchmarks.md that compare Peerster with NATS JetStream.
+// The sections of docs/studies/benchmarks.md that compare Peerster with NATS JetStream and with the floor.
 
 import {
   FAILURE_CHART_TITLE,
   formatFailureTable,
+  formatFloorTable,
   formatRow,
   formatWorkloadTables,
 } from './harness/jetstream-report.js';
@@ -10,7 +11,7 @@ import type { Results } from './harness/results.js';
 import { NATS_VERSION } from './measurements/jetstream-driver.js';
 
 export function formatJetStreamSections(results: Results): string {
-  return `${formatFailures(results)}\n\n${formatHealthyCluster(results)}`;
+  return [formatFailures(results), formatHealthyCluster(results), formatFloor(results)].join('\n\n');
 }
 
 function formatFailures(results: Results): string {
@@ -118,4 +119,15 @@ Background threads use a third of the CPU time, and the JIT compiler is still at
 Peerster pays for a system call and a new cipher object
 for each datagram, which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an
 unencrypted TCP connection. Each Peerster message is also copied between gRPC, the log, a bundle and the cipher.`;
+}
+
+function formatFloor(results: Results): string {
+  return `## A healthy cluster, beside a minimal Node.js program
+
+The *floor* (\`bench/workers/floor.ts\`) accepts messages through grpc-js, sends them to the other four servers in
+AES-GCM datagrams, and streams them to the watchers. It has no validation, membership, retransmission or disk storage.
+The floor therefore estimates the cost of the platform, and the ratio shows what Peerster adds. All three systems run
+in the same rounds with the same Go program.
+
+${formatFloorTable(results)}`;
 }

@@ -53,10 +53,27 @@ export function formatWorkloadTables(results: Results): string {
       // A server's memory can shrink during a burst, and a ratio is then meaningless.
       return [[label, ...formatPair(results, id), ratio.min > 0 ? formatRange(ratio) : '']];
     });
-    const heading = metric.unit === '/s' ? metric.label : `${metric.label} (${metric.unit})`;
-    return formatMarkdownTable([heading, 'Peerster', 'JetStream', 'Ratio'], rows);
+    return formatMarkdownTable([formatMetric(metric), 'Peerster', 'JetStream', 'Ratio'], rows);
   });
   return tables.join('\n\n');
+}
+
+/** Returns the table of the workloads that all three systems run. */
+export function formatFloorTable(results: Results): string {
+  const rows = WORKLOADS.filter(({ hasFloor }) => hasFloor).flatMap(({ name, label }) =>
+    METRICS.filter((metric) => metric.name !== 'memory').map((metric, index) => [
+      index === 0 ? label : '',
+      formatMetric(metric),
+      ...[...SYSTEM_NAMES, 'floor', 'floor-ratio'].map((column) =>
+        formatRow(results, `jetstream.${name}.${metric.name}.${column}`),
+      ),
+    ]),
+  );
+  return formatMarkdownTable(['Workload', 'Metric', 'Peerster', 'JetStream', 'Floor', 'Peerster ÷ floor'], rows);
+}
+
+function formatMetric({ label, unit }: (typeof METRICS)[number]): string {
+  return unit === '/s' ? label : `${label} (${unit})`;
 }
 
 /** Returns an SVG document with the deliveries of both systems over time. */

@@ -8,6 +8,9 @@ import { fileURLToPath } from 'node:url';
 
 const WORKERS = fileURLToPath(new URL('workers', import.meta.url));
 
+/** Returns the path of the bundle that run.mjs builds from bench/workers/NAME.ts. */
+export const workerPath = (name: string): string => join(WORKERS, `${name}.js`);
+
 interface WorkerReply {
   readonly value?: unknown;
   readonly error?: string;
@@ -25,7 +28,7 @@ export class Worker {
    */
   static start(name: string, flags: readonly string[] = []): Worker {
     return new Worker(
-      fork(join(WORKERS, `${name}.js`), { execArgv: [...flags], env: { ...process.env, NODE_ENV: 'production' } }),
+      fork(workerPath(name), { execArgv: [...flags], env: { ...process.env, NODE_ENV: 'production' } }),
     );
   }
 

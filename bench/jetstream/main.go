@@ -1,7 +1,9 @@
 // Command jetstream-bench measures a cluster of Peerster or NATS JetStream servers from the publishing clients to the
 // watching clients, and prints the metrics as JSON. bench/measurements/jetstream-driver.ts runs it. It requires Linux.
 //
-// Both systems get the same workload: a warm-up burst, a measured burst, and then single messages for the latency.
+// A third system, the floor, is a minimal Node.js program that serves as a baseline (see floor.go).
+//
+// All systems get the same workload: a warm-up burst, a measured burst, and then single messages for the latency.
 // The program fails unless every watcher receives every message once, unchanged and in the order of its sender.
 // With -fault, the program runs the workload in faults.go instead.
 package main
@@ -36,8 +38,8 @@ const (
 )
 
 var (
-	system     = flag.String("system", "", "system to measure: peerster or jetstream")
-	program    = flag.String("program", "", "path of peerster.cjs or nats-server")
+	system     = flag.String("system", "", "system to measure: peerster, jetstream or floor")
+	program    = flag.String("program", "", "path of peerster.cjs, nats-server or floor.js")
 	directory  = flag.String("directory", "", "empty directory for keys and data")
 	onDisk     = flag.Bool("disk", false, "store the messages on disk")
 	size       = flag.Int("bytes", 100, "payload size, at least 8")
@@ -84,8 +86,10 @@ func main() {
 		c = startPeerster()
 	case "jetstream":
 		c = startJetStream()
+	case "floor":
+		c = startFloor()
 	default:
-		log.Fatalf("invalid -system value %q: must be peerster or jetstream", *system)
+		log.Fatalf("invalid -system value %q: must be peerster, jetstream or floor", *system)
 	}
 	output := json.NewEncoder(os.Stdout)
 	if *fault == "" {

@@ -1,11 +1,11 @@
-// Builds and runs the Go program in bench/jetstream, which measures five servers of Peerster or of NATS JetStream.
+// Builds and runs the Go program in bench/jetstream, which measures five servers of Peerster, JetStream or the floor.
 
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Metrics } from '../harness/measurement.js';
-import { withDirectory } from '../harness/process.js';
+import { withDirectory, workerPath } from '../harness/process.js';
 import { PROGRAM_PATH } from '../harness/program.js';
 
 export const NATS_VERSION = 'v2.15.3';
@@ -15,9 +15,11 @@ const DRIVER_PATH = resolve('.cache/go/bin/jetstream-bench');
 export const SYSTEMS = {
   peerster: { label: 'Peerster', program: PROGRAM_PATH },
   jetstream: { label: 'JetStream', program: `${NATS_DIRECTORY}/nats-server` },
+  floor: { label: 'the floor', program: workerPath('floor') },
 };
+export type System = keyof typeof SYSTEMS;
+/** The systems that run every workload and fault. */
 export const SYSTEM_NAMES = ['peerster', 'jetstream'] as const;
-export type System = (typeof SYSTEM_NAMES)[number];
 
 /** Builds the Go program and installs nats-server. Returns the reason if either step fails. */
 export function buildPrograms(): string | undefined {
