@@ -270,6 +270,50 @@ test('tree control entries can still be decoded after an origin has been silent 
   expect(undecodablePackets(node)).toEqual([]);
 });
 
+describe('a publisher that is a neighbor', () => {
+  const [publisher, relay] = [a, b];
+
+  /**
+   * Offers 40 rumors through the relay, and `lagMs` later through the publisher. A neighbor sends the rumor if the node
+   * has subscribed through it, and otherwise only a tree entry. Returns the neighbors that send the last rumor.
+   */
+  function findParents(firstParent: Peer, lagMs: number, isLost = (_id: number) => false): readonly Peer[] {
+    const node = treeNode(publisher, relay).receive(firstParent, rumor('Ann', 1, 'x'));
+    const parents = new Set([firstParent]);
+    const offer = (from: Peer, id: number, hops: number): void => {
+      if (parents.has(from)) node.receive(from, rumor('Ann', id, 'x'));
+      node.receive(from, treeEntry('Ann', id + 1, false, 0, hops));
+    };
+    offer(publisher, 1, 1);
+    for (let id = 2; id <= 40; id++) {
+      offer(relay, id, 2);
+      node.wait(lagMs);
+      if (isLost(id)) node.wait(100).receive(relay, rumor('Ann', id, 'x'));
+      else offer(publisher, id, 1);
+      for (const { packet, to } of node.wait(500).takeSent())
+        if (packet.kind === 'tree') parents[packet.entries[0]?.isWanted ? 'add' : 'delete'](to);
+    }
+    return [...parents];
+  }
+
+  test('a node keeps the publisher as its parent if a relay is only slightly faster', () => {
+    expect(findParents(publisher, 8)).toEqual([publisher]);
+  });
+
+  test('a node replaces a relay with a publisher that is almost as fast', () => {
+    expect(findParents(relay, 3)).toEqual([publisher]);
+  });
+
+  test('a node subscribes through a relay if the link to the publisher is much slower', () => {
+    expect(findParents(publisher, 20)).toEqual([relay]);
+    expect(findParents(relay, 20)).toEqual([relay]);
+  });
+
+  test('a node subscribes through a slightly faster relay if the link to the publisher loses rumors', () => {
+    expect(findParents(publisher, 3, (id) => id % 15 === 0)).toEqual([relay]);
+  });
+});
+
 describe('removing a neighbor from a tree', () => {
   test("a removed neighbor stops being the node's tree parent even if it never sent tree control entries", () => {
     const node = treeNode(a, b)

@@ -252,7 +252,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /**
    * Records whether a neighbor wants this node to forward an origin's rumors to it. Also records this node's distance
-   * from the origin if it was unknown.
+   * from the origin if it was unknown, and whether the neighbor is the origin.
    */
   private recordSubscription({ isWanted, hops }: TreeEntry, origin: Origin, link: TreeLink): void {
     const growth = Math.max(0, origin.slot + 1 - link.subscriptions.length);
@@ -264,6 +264,7 @@ export class Tree implements Dissemination, StatusPolicy {
     // exception: it always declines them, because it is the one that sends them here.
     const branch = this.branchOf(origin);
     if (!isWanted && !branch.isChosen(link.peer)) link.isServedElsewhere = true;
+    if (hops === HOPS_FROM_ORIGIN) branch.publisher ??= link.peer;
     if (branch.hops > 0 || hops === 0) return;
     branch.hops = Math.min(hops, MAX_HOPS);
     this.firstRumors.addOrigin(branch.hops);

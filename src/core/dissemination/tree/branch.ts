@@ -10,10 +10,17 @@ import type { Peer } from '../../protocol/context.js';
  * A neighbor that appears to be faster than the parent gets a trial period. It is asked to send the next rumor too, and
  * becomes the parent only if its copy really arrives first. A neighbor therefore cannot disconnect this node from the
  * tree by lying about its speed.
+ *
+ * A direct link to the publisher is preferred to a slightly faster relay. On a fast network, scheduling delays decide
+ * which copy arrives first, and a relay adds work and a point of failure. A late or lost rumor suspends the preference.
  */
 export class Branch {
   /** Number of hops from the origin to this node along the path of the first rumor, or 0 if unknown. */
   hops = 0;
+  /** The neighbor that claims to be the origin, if any. */
+  publisher: Peer | undefined;
+  /** The value of `count` from which the publisher is preferred again. */
+  private suspendedUntil = 0;
   private parent: Peer | undefined;
   private extraParents: readonly Peer[] = NO_PEERS;
   /** Number of new rumors received from this origin. */
@@ -69,6 +76,7 @@ export class Branch {
    */
   onNew(id: number, from: Peer | undefined, now: number): boolean | undefined {
     const outcome = this.count >= RANDOM_PATH_RUMORS ? this.hasParentDelivered : undefined;
+    if (outcome !== undefined && this.wasPublisherLate) this.suspendedUntil = this.count + SUSPENSION_RUMORS;
     this.count++;
     this.lastId = id;
     this.earliestAt = now;
@@ -85,7 +93,7 @@ export class Branch {
    */
   onDelivered(id: number, from: Peer, now: number): Peer | undefined {
     this.parent ??= from;
-    if (id === this.lastId && id > this.lastLeadId && this.isOnTrial(from)) this.endTrial(from);
+    if (id === this.lastId && id > this.lastLeadId && this.isOnTrial(from)) this.endTrial(from, now);
     if (id === this.lastId && from === this.parent) this.hasParentDelivered = true;
     return this.compare(id, from, now);
   }
@@ -102,8 +110,10 @@ export class Branch {
       this.earliest = from;
     }
     const { earliest, parentAt } = this;
+    if (from !== this.parent && this.isTimelyPublisher(from, at)) return this.recordLead(from, id) ? from : undefined;
     if (earliest === undefined || earliest === this.parent || parentAt === undefined) return undefined;
-    return this.earliestAt + LEAD_MARGIN_MS < parentAt && this.recordLead(earliest, id) ? earliest : undefined;
+    const margin = this.isPreferred(this.parent) ? MAX_PUBLISHER_LAG_MS : LEAD_MARGIN_MS;
+    return this.earliestAt + margin < parentAt && this.recordLead(earliest, id) ? earliest : undefined;
   }
 
   /** Starts trying out a neighbor as the new parent. The neighbor will be asked to send all rumors after `id`. */
@@ -130,6 +140,22 @@ export class Branch {
     if (this.parent === peer) this.parent = undefined;
     if (this.earliest === peer) this.earliest = this.parent;
     if (this.rival === peer) this.rival = undefined;
+    if (this.publisher === peer) this.publisher = undefined;
+  }
+
+  private isPreferred(peer: Peer | undefined): boolean {
+    return peer === this.publisher && this.count >= this.suspendedUntil;
+  }
+
+  /** Returns whether a peer is the publisher, and its delivery at time `at` is early enough to replace a relay. */
+  private isTimelyPublisher(peer: Peer, at: number): boolean {
+    return this.isPreferred(peer) && at <= this.earliestAt + MAX_PUBLISHER_LAG_MS / 2;
+  }
+
+  /** Whether the publisher is the parent, and has delivered the latest rumor late or not at all. */
+  private get wasPublisherLate(): boolean {
+    if (this.parent !== this.publisher) return false;
+    return !this.hasParentDelivered || (this.parentAt ?? 0) > this.earliestAt + MAX_PUBLISHER_LAG_MS;
   }
 
   private isOnTrial(peer: Peer): boolean {
@@ -138,11 +164,11 @@ export class Branch {
 
   /**
    * Evaluates a candidate parent after it has delivered a rumor. The candidate replaces the current parent if its copy
-   * arrived first.
+   * arrived first, or if it is the publisher and its copy arrived almost as early.
    */
-  private endTrial(peer: Peer): void {
+  private endTrial(peer: Peer, now: number): void {
     this.rival = undefined;
-    if (this.hasParentDelivered) return;
+    if (this.hasParentDelivered && !this.isTimelyPublisher(peer, now)) return;
     this.parent = peer;
     this.extraParents = without(this.extraParents, peer);
   }
@@ -171,6 +197,15 @@ const MAX_AGE_MS = 2 ** 32 - 1;
 
 /** Time by which a neighbor must beat the current parent in the broadcast tree to count as faster, in milliseconds. */
 const LEAD_MARGIN_MS = 1;
+
+/**
+ * Time by which the publisher may trail the fastest relay and remain the parent, in milliseconds. To become the parent,
+ * the publisher may trail by only half as much, so that the tree does not oscillate.
+ */
+const MAX_PUBLISHER_LAG_MS = 10;
+
+/** Number of rumors for which the publisher is not preferred after it has been late. */
+const SUSPENSION_RUMORS = 100;
 
 /**
  * Number of rumors at the start of each origin that are excluded from the loss estimate. They arrive by random paths
