@@ -7,8 +7,8 @@ import { EMPTY_INDEX_FILE, encodeIndex, type StoredSegment } from './index-file.
 import type { IndexFiles } from './log-disk.js';
 import type { SegmentIndex } from './segment-index.js';
 
-/** Minimum interval between small writes. */
-const WRITE_INTERVAL_MS = 10;
+/** Minimum interval between small writes, each of which opens, writes and closes the file in the thread pool. */
+const WRITE_INTERVAL_MS = 100;
 /** Number of pending rows, about 64 kB, that are written without regard to the interval. */
 const BATCH_ROWS = 8_192;
 
