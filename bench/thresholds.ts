@@ -44,6 +44,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'jetstream.mtu.cpu.ratio': { atMost: 3.2 },
   'jetstream.large-mtu.rate.ratio': { atLeast: 0.1 },
   'jetstream.large-mtu.cpu.ratio': { atMost: 8 },
+  // The target is 1.4.
+  'jetstream.base.latency.floor-ratio': { atMost: 3.5 },
 
   'latency.tree.bare-ratio': { atMost: 4 },
   'latency.tree.gossipsub-ratio': { atMost: 0.15 },
