@@ -263,6 +263,7 @@ export const GOSSIP_SCHEMA = {
     2: ['next_id', 'uint32'],
     3: ['ranges', 'IdRange'],
     4: ['refused', 'bool'],
+    5: ['on_disk', 'bool'],
   },
   IdRange: {
     1: ['from', 'uint32'],

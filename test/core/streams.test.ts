@@ -44,6 +44,14 @@ describe('the receiver of a stream', () => {
     expect(ask(node.wait(DEFAULT_SETTINGS.ackTimeout), b, entry(100))?.isRefused).toBe(false);
   });
 
+  test('moves all origins that are read from disk to one neighbor', () => {
+    const node = createNode();
+    const isRefused = (from: Peer, origin: string) =>
+      ask(node, from, { ...entry(100), origin, isOnDisk: true })?.isRefused;
+    expect([isRefused(a, 'Ann'), isRefused(b, 'Bob')]).toEqual([false, false]);
+    expect([isRefused(b, 'Ann'), isRefused(a, 'Bob'), isRefused(b, 'Bob')]).toEqual([true, false, true]);
+  });
+
   test('waits longer for a supplier whose rumors have been arriving slowly', () => {
     const node = createNode();
     const { ackTimeout } = DEFAULT_SETTINGS;

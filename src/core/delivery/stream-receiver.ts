@@ -3,6 +3,9 @@
 // Several neighbors often have the rumors that a node is missing. The first neighbor to ask becomes the origin's
 // supplier, and the others are refused for as long as the supplier has more rumors and this node makes progress. During
 // a long transfer, each refused neighbor gets a trial, and the fastest one keeps the role.
+//
+// Origins are interleaved on disk, so neighbors that divided them would each read their whole log. One neighbor, the
+// `diskReader`, therefore takes over all origins that it offers from its disk.
 
 import { setBounded } from '../collections.js';
 import { Pacer } from '../peers/meters.js';
@@ -54,6 +57,7 @@ export class StreamReceiver {
   private readonly suppliers = new Map<string, Supplier>();
   /** For each supplier, the time of the last progress on any of its origins. */
   private readonly busyAt = new WeakMap<Peer, number>();
+  private diskReader: Peer | undefined;
   private readonly lookupPacers = new WeakMap<Peer, Pacer>();
 
   constructor(private readonly parts: NodeComponents) {}
@@ -70,14 +74,14 @@ export class StreamReceiver {
     if (!this.allowsLookups(entries, from)) return 'busy';
     const { context, rumors } = this.parts;
     let room = MAX_CHECKPOINT_RANGES;
-    const answers = entries.map(({ origin, nextId: end, ranges }): CheckpointEntry => {
+    const answers = entries.map(({ origin, nextId: end, ranges, isOnDisk = false }): CheckpointEntry => {
       const missing = limitRanges(
         ranges.flatMap((range) => rumors.listMissing(origin, range)),
         Math.max(1, room),
       );
       room -= missing.length;
       const isWanted = rumors.find(origin) !== undefined || rumors.wantsOrigin(origin, end, from);
-      const isRefused = !isReady(origin) || (end > 0 && !(isWanted && this.grant(origin, end, from)));
+      const isRefused = !isReady(origin) || (end > 0 && !(isWanted && this.grant(origin, end, from, isOnDisk)));
       return { origin, nextId: rumors.nextIdOf(origin), ranges: missing, isRefused };
     });
     const received = packets?.[0] && this.parts.peers.find(from)?.received?.list(packets[0]);
@@ -119,7 +123,7 @@ export class StreamReceiver {
     return true;
   }
 
-  private grant(origin: string, end: number, peer: Peer): boolean {
+  private grant(origin: string, end: number, peer: Peer, isOnDisk: boolean): boolean {
     const { context, peers, rumors } = this.parts;
     const { now } = context;
     const nextId = rumors.nextIdOf(origin);
@@ -134,13 +138,20 @@ export class StreamReceiver {
     if (current !== undefined && !isPreferred && !this.isStalled(current)) {
       const rate = (nextId - current.firstId) / (now - current.since);
       const isLong = now - current.since >= TRIAL_MS && current.end - nextId >= rate * MIN_REMAINING_MS;
-      if (!isLong || (rates.get(peer) ?? Number.POSITIVE_INFINITY) < 2 * rate) return false;
-      rates.set(current.peer, rate);
+      const mayBeFaster = isLong && (rates.get(peer) ?? Number.POSITIVE_INFINITY) >= 2 * rate;
+      if (!mayBeFaster && !(isOnDisk && peer === this.diskReader)) return false;
+      if (isLong) rates.set(current.peer, rate);
     }
+    // The role passes to a neighbor that has replaced a supplier, either for a trial or after a stall.
+    if (isOnDisk && peers.isTrusted(peer) && (!this.hasDiskReader || current !== undefined)) this.diskReader = peer;
     // A new supplier inherits a stall, so that neighbors that send nothing cannot exclude the others by taking turns.
     const supplier = { peer, end, since: now, firstId: nextId, nextId, progressAt, longestPause, rates };
     setBounded(this.suppliers, origin, supplier, MAX_SUPPLIED_ORIGINS);
     return true;
+  }
+
+  private get hasDiskReader(): boolean {
+    return this.diskReader !== undefined && this.parts.peers.has(this.diskReader);
   }
 
   /** Returns the origin's supplier if it is still a neighbor and has more rumors, and records the progress. */

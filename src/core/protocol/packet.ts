@@ -292,6 +292,8 @@ export interface CheckpointEntry {
   readonly ranges: readonly IdRange[];
   /** Whether the receiver of the checkpoint does not want the origin's rumors from its sender for now. */
   readonly isRefused: boolean;
+  /** In a checkpoint, whether the sender would read the rumors from its disk. */
+  readonly isOnDisk?: boolean | undefined;
 }
 
 /** A packet that a link can number, send within its window and retransmit. */

@@ -27,6 +27,8 @@ import { CHECKPOINT_DELAY_MS, type SendWindow, TURN_BYTES } from './send-window.
 const MAX_SPAN_IDS = MAX_CHECKPOINT_IDS / 4;
 /** Maximum number of earlier rumors that the repair of an overdue rumor sends without a grant. */
 const MAX_UNGRANTED_IDS = 4;
+/** Number of entries at the end of the log that are assumed to be in memory. */
+const RECENT_LOG_ENTRIES = 4_096;
 /** Number of times in a row that the neighbor's first missing rumor may be lost before the cursor pauses. */
 const MAX_QUICK_RETRIES = 3;
 /** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
@@ -232,9 +234,21 @@ export class RumorSequence {
     if (rest.length > 0) this.window.requestCheckpoint(this.parts.context.now);
     const entries = Array.from(ranges, ([cursor, listed]): CheckpointEntry => {
       cursor.askAt = Number.POSITIVE_INFINITY;
-      return { origin: cursor.origin.name, nextId: cursor.isStream ? cursor.end : 0, ranges: listed, isRefused: false };
+      const nextId = cursor.isStream ? cursor.end : 0;
+      return {
+        origin: cursor.origin.name,
+        nextId,
+        ranges: listed,
+        isRefused: false,
+        ...(this.isOnDisk(cursor) && { isOnDisk: true }),
+      };
     });
     return { entries, cursors: [...ranges.keys()], spans };
+  }
+
+  private isOnDisk({ position }: Cursor): boolean {
+    const { log } = this.parts.rumors;
+    return log.durable !== undefined && position >= 0 && position < log.next - RECENT_LOG_ENTRIES;
   }
 
   /** Asks again about the rumors of a checkpoint that was lost, or whose report was lost. */

@@ -996,7 +996,11 @@ export interface CheckpointEntry {
   /** In a checkpoint, the IDs in question. In a report, the missing IDs among them. */
   ranges: IdRange[];
   /** In a report, whether the receiver does not want this origin's rumors from the sender for now. */
-  refused?: boolean | undefined;
+  refused?:
+    | boolean
+    | undefined;
+  /** In a checkpoint, whether the sender would read the rumors from its disk. */
+  onDisk?: boolean | undefined;
 }
 
 /** A half-open range of rumor IDs. */
@@ -6379,7 +6383,7 @@ export const ProgressEntry: MessageFns<ProgressEntry> = {
 };
 
 function createBaseCheckpointEntry(): CheckpointEntry {
-  return { origin: undefined, nextId: undefined, ranges: [], refused: undefined };
+  return { origin: undefined, nextId: undefined, ranges: [], refused: undefined, onDisk: undefined };
 }
 
 export const CheckpointEntry: MessageFns<CheckpointEntry> = {
@@ -6395,6 +6399,9 @@ export const CheckpointEntry: MessageFns<CheckpointEntry> = {
     }
     if (message.refused !== undefined) {
       writer.uint32(32).bool(message.refused);
+    }
+    if (message.onDisk !== undefined) {
+      writer.uint32(40).bool(message.onDisk);
     }
     return writer;
   },
@@ -6444,6 +6451,14 @@ export const CheckpointEntry: MessageFns<CheckpointEntry> = {
             message.refused = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.onDisk = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6466,6 +6481,11 @@ export const CheckpointEntry: MessageFns<CheckpointEntry> = {
         : undefined,
       ranges: globalThis.Array.isArray(object?.ranges) ? object.ranges.map((e: any) => IdRange.fromJSON(e)) : [],
       refused: isSet(object.refused) ? globalThis.Boolean(object.refused) : undefined,
+      onDisk: isSet(object.onDisk)
+        ? globalThis.Boolean(object.onDisk)
+        : isSet(object.on_disk)
+        ? globalThis.Boolean(object.on_disk)
+        : undefined,
     };
   },
 
@@ -6483,6 +6503,9 @@ export const CheckpointEntry: MessageFns<CheckpointEntry> = {
     if (message.refused !== undefined) {
       obj.refused = message.refused;
     }
+    if (message.onDisk !== undefined) {
+      obj.onDisk = message.onDisk;
+    }
     return obj;
   },
 
@@ -6495,6 +6518,7 @@ export const CheckpointEntry: MessageFns<CheckpointEntry> = {
     message.nextId = object.nextId ?? undefined;
     message.ranges = object.ranges?.map((e) => IdRange.fromPartial(e)) || [];
     message.refused = object.refused ?? undefined;
+    message.onDisk = object.onDisk ?? undefined;
     return message;
   },
 };
