@@ -24,7 +24,7 @@ function startSearch() {
   const dialed: number[] = [];
   const overlay = {
     knowsAllMembers: true,
-    listLinkCandidates: () => MEMBERS.map(({ port }) => ({ epoch: String(port) })),
+    listLinkCandidates: () => MEMBERS.map(({ port }) => ({ name: `n${port}`, epoch: String(port) })),
     findLinkCandidate: (epoch: string) => ({ epoch }),
     neighborOf: (epoch: string) => peer(Number(epoch)),
     requestLink: ({ epoch }: { epoch: string }) => dialed.push(Number(epoch)),
@@ -40,7 +40,7 @@ function startSearch() {
   /** Concludes the search while the members with the given ports have answered as neighbors. */
   const conclude = (lowestId: number, ports: readonly number[]): boolean =>
     searches.conclude(search, lowestId, new Map(ports.map((port) => [peer(port), undefined])));
-  return { context, dialed, sweep, conclude };
+  return { context, searches, dialed, sweep, conclude };
 }
 
 test('a search dials the next member if the best member has discarded more rumors since its answer', () => {
@@ -84,4 +84,16 @@ test('a search asks the members once more if their answers are old', () => {
     return conclude(10, [1]);
   });
   expect(outcomes).toEqual([false, true]);
+});
+
+test('a search waits a minute for a live member that does not answer, but only once', () => {
+  const { context, searches, conclude } = startSearch();
+  const isWaitingAfter = (ms: number): boolean => {
+    searches.fire((context.now += ms));
+    return searches.findUnanswered('Ann') !== undefined;
+  };
+  expect([0, 59_000, 1_000].map(isWaitingAfter)).toEqual([true, true, false]);
+  expect(conclude(10, [])).toBe(true);
+  searches.start({ origin: 'Ann', firstId: 20, nextId: 20, publishedAt: undefined });
+  expect([0, DEFAULT_SETTINGS.historyTimeout].map(isWaitingAfter)).toEqual([true, false]);
 });

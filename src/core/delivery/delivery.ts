@@ -19,8 +19,6 @@ import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import type { DeliveryListener, GapFilter, Link } from './link/link.js';
 import { NeighborLinks } from './link/neighbor-links.js';
-import { isRecordReport } from './link/packet-sequence.js';
-import { PeersterLink } from './link/peerster-link.js';
 import { offerHistory, offerOldest } from './statuses.js';
 import { StreamReceiver } from './stream-receiver.js';
 import { MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';

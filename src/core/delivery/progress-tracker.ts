@@ -36,7 +36,6 @@ import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import type { DeclinedOrigins } from './declined-origins.js';
 import type { Delivery } from './delivery.js';
-import { PeersterLink } from './link/peerster-link.js';
 import { RENEWAL_AGE_MS, ReplicaTracker } from './replica-tracker.js';
 import { challengeStatusFor } from './statuses.js';
 

@@ -3,7 +3,7 @@
 
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Capability, DECLINED_ID, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
+import { DECLINED_ID, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';

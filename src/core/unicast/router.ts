@@ -4,17 +4,7 @@
 import type { PacketQueues, Peer, QueuedPacket } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
-import {
-  Capability,
-  type DataReply,
-  type DataRequest,
-  dataReply,
-  dataRequest,
-  privateMessage,
-  searchReply,
-  splitReply,
-  type UnicastPacket,
-} from '../protocol/packet.js';
+import { Capability, dataRequest, splitReply, type UnicastPacket } from '../protocol/packet.js';
 
 /** The packet in the care of its link, or the reason why the packet was dropped. */
 export type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import {
-  Capability,
   dataReply,
   type Packet,
   privateMessage,

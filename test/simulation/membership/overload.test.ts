@@ -87,3 +87,44 @@ test('a member keeps its link while keepalives wait behind a burst of messages',
   cluster.run(20_000);
   expect(cluster.failureReportsSince(0)).toEqual([]);
 });
+
+test.each([
+  { slow: ['n0', 'n1', 'n2', 'n3', 'n4'], joiners: ['n3', 'n4'] },
+  { slow: ['n0'], joiners: ['n3', 'n4', 'n5', 'n6'] },
+])(
+  'joiners get the only copy of the history while $slow handle 30 packets per second',
+  { tags: ['slow'] },
+  async ({ slow, joiners }) => {
+    const cluster = new EmulatedCluster({ seed: 1, nodes: 1 });
+    const { network, faults } = cluster;
+    faults.add({ on: { links: 'all' }, fault: { kind: 'mtu', bytes: 1_500 } });
+    const add = (name: string, changes = {}) => {
+      faults.addNode(name);
+      return network.add({ name, settings: changes });
+    };
+    const publish = (rounds: number, count: number): void => {
+      for (let round = 0; round < rounds; round++) {
+        for (const publisher of [0, 1, 2])
+          network.act(publisher, (node) => {
+            for (let left = count; left > 0; left--) node.publish('x'.repeat(300));
+          });
+        cluster.run(200);
+      }
+    };
+    for (const name of ['n1', 'n2']) await add(name, { maxLogEntries: 400 });
+    cluster.run(5_000);
+    publish(10, 30);
+    for (const name of joiners) await add(name);
+    for (const name of slow)
+      faults.add({
+        on: { links: 'into', groups: [[name]] },
+        fault: { kind: 'slow', delay: 0, packetsPerSecond: 30, queuePackets: 1_000 },
+      });
+    publish(2, 30);
+    publish(50, 1);
+    cluster.run(120_000);
+    expect(cluster.failureReportsSince(0)).toEqual([]);
+    // A gap would replace many messages with one entry.
+    expect(cluster.running.map((node) => network.node(node).log.next)).toEqual(cluster.running.map(() => 1_230));
+  },
+);

@@ -96,3 +96,17 @@ test.each([
     extra: [{ reason: 'TIMED_OUT', metadata: { replicaCount: '0' } }],
   });
 });
+
+test('a private message fails with RESOURCE_EXHAUSTED while too many earlier ones are unacknowledged', async () => {
+  const { node, networks } = await start();
+  const send = () => node('n1').sendMessage({ text: 'x'.repeat(8_000), destination: 'n2', timeout: toDuration(500) });
+  await send();
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  const sendAll = async (): Promise<void> => {
+    for (let count = 0; count < 100; count++) await send();
+  };
+  await expect(sendAll()).rejects.toMatchObject({
+    code: Status.RESOURCE_EXHAUSTED,
+    extra: [{ reason: 'BACKLOG_FULL', metadata: { destination: 'n2' } }, { retryDelay: {} }],
+  });
+});

@@ -4,7 +4,6 @@
 
 import { LoadMeter, Pacer } from '../../peers/meters.js';
 import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';
-import { LIMITS } from '../../protocol/limits.js';
 import type { BulkPacket } from '../../protocol/packet.js';
 import { Capability } from '../../protocol/packet.js';
 import { type Peer } from '../../protocol/peer.js';

@@ -11,7 +11,6 @@
 // Invariant: the numbers in `numbered` span less than `SEQUENCE_WINDOW`.
 
 import { bytesEqual } from '../../hashing/hash.js';
-import type { CongestionController, RoundTripTime } from '../../peers/congestion.js';
 import { ReceivedPackets, SEQUENCE_WINDOW } from '../../peers/received-packets.js';
 import type { Peer, QueuedPacket } from '../../protocol/context.js';
 import { LIMITS, type LimitName } from '../../protocol/limits.js';
