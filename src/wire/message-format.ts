@@ -237,7 +237,13 @@ const ID_RANGE = new MessageFormat<IdRange>({ from: 0, to: 0 }, { from: uint32(1
 
 const CHECKPOINT_ENTRY = new MessageFormat<CheckpointEntry>(
   { origin: '', nextId: 0, ranges: [], isRefused: false },
-  { origin: name(1), nextId: uint32(2), ranges: repeated(message(3, ID_RANGE)), isRefused: bool(4), isOnDisk: bool(5) },
+  {
+    origin: name(1),
+    nextId: uint32(2),
+    ranges: repeated(message(3, ID_RANGE)),
+    isRefused: bool(4),
+    isOnDisk: optional(bool(5)),
+  },
 );
 
 const SAVED_RANGE = new MessageFormat<SavedRange>(
