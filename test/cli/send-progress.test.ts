@@ -28,7 +28,8 @@ describe('withSendProgress', () => {
     ['waiting for a peer to receive a backlog of 300 messages', fullBacklog, { minReplicas: 2 }],
     ["waiting for the node's disk, which has stalled", respond({ storage: { stalled: true } }), {}],
     ['published 7 lines; waiting for 3 replicas', respond({}), { minReplicas: 3, publishedLines: 7 }],
-    ['waiting for the node to respond', fullBacklog, { to: 'bob' }],
+    ['waiting for a route, or for earlier private messages to be acknowledged', fullBacklog, { to: 'bob' }],
+    ['waiting for the node to respond', () => new Promise(() => {}), { to: 'bob' }],
     ['waiting for the node to respond', () => Promise.reject(new Error('refused')), {}],
     ['waiting for the node to respond', () => new Promise(() => {}), { minReplicas: 2 }],
   ])('logs "%s" every five seconds until the call returns', async (text, info, send) => {
