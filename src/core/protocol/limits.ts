@@ -155,8 +155,8 @@ export const LIMITS = {
   returnRoutes: 4_096,
   /**
    * Maximum number of unicast packets that a node holds for route repair. Half are reserved for the node's own private
-   * messages, whose sender waits once a quarter is taken by one destination. Other packets beyond the limit are
-   * forwarded without an end-to-end acknowledgment.
+   * messages. A send call waits while the messages to its destination take up a quarter of the limit. Other packets
+   * beyond the limit are forwarded without an end-to-end acknowledgment.
    */
   heldPackets: 1_024,
   /** Maximum total size of the unicast packets that a node holds for route repair, in bytes. */

@@ -33,7 +33,7 @@ export const SETTING_DEFINITIONS = {
     description:
       'Time to wait for a Status that acknowledges a rumor. ' +
       'If the timeout expires during rumor mongering, the node flips the coin. ' +
-      'This value also caps the retransmission timeout. ' +
+      'This value also caps the backoff of retransmissions, and scales the timeouts of private messages and route discovery. ' +
       'With a lower value, nodes skip failed peers sooner. ' +
       'Keep it well above the round-trip time.',
     default: 1_000,
@@ -178,6 +178,7 @@ export const SETTING_DEFINITIONS = {
     unit: 'datagrams/s',
     description:
       'Maximum total rate at which a node sends missed rumors to peers that are catching up (see catchUpThreshold). ' +
+      'The limit applies only to peers without protocol extensions, such as course nodes. Other peers use congestion control. ' +
       'Higher values shorten the recovery after a restart or a partition, but leave less bandwidth for new rumors.',
     default: 400,
     min: 1,
@@ -277,6 +278,7 @@ export const SETTING_DEFINITIONS = {
       'Time that a node waits for other neighbors to supply a rumor that one neighbor has discarded. ' +
       'The node then skips to the oldest rumor on offer and reports a gap. ' +
       'It does not wait if all neighbors have discarded the rumor, and never skips a rumor that a live member or configured peer offers. ' +
+      'It waits up to 12 times as long for a live member that does not reply. ' +
       'Higher values avoid gaps during short outages of a neighbor, but delay the messages that follow a gap.',
     default: 5_000,
     min: 100,
