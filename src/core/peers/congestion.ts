@@ -116,7 +116,8 @@ export class CongestionController {
     // Small rumors that were paced one by one would each need a datagram.
     if (this.batchBytes < MIN_WINDOW_BYTES) return;
     const gain = this.window < this.slowStartThreshold ? 2 : 1.25;
-    const bytesPerMs = (gain * this.window) / this.rtt.smoothed;
+    // After a pause of the neighbor, the smoothed time stays far too high for many samples.
+    const bytesPerMs = (gain * this.window) / Math.min(this.rtt.smoothed, 2 * this.rtt.latest + GRANULARITY_MS);
     const burstBytes = Math.min(MAX_BURST_BYTES, Math.max(INITIAL_WINDOW_BYTES, this.window / 2));
     // A burst that takes longer to drain would look like a standing queue and pause slow start.
     const credit = Math.max(Math.min(burstBytes / bytesPerMs, SLOW_START_DELAY_MS), GRANULARITY_MS);
