@@ -248,7 +248,8 @@ class Node:
                 ``Message.data``.
             topic: Topic by which readers can select the message: up to 255 ASCII letters, digits and ``._-/:``.
                 Requires a cluster. A private message can have neither a topic nor a binary payload.
-            destination: Recipient of a private message, as a node or a name.
+            destination: Recipient of a private message, as a node or a name. If it is empty or None, the message
+                goes to all nodes.
             request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
             timeout: Maximum total time to wait, for example for backlog space and ``min_replicas``, in seconds.
