@@ -128,3 +128,23 @@ test.each([
     expect(cluster.running.map((node) => network.node(node).log.next)).toEqual(cluster.running.map(() => 1_230));
   },
 );
+
+/** Sends small private messages from four members to n0, which handles `packetsPerSecond`. */
+function sendPrivateBursts(packetsPerSecond: number): EmulatedCluster {
+  const cluster = new EmulatedCluster({ seed: 1, nodes: 5 });
+  cluster.run(6_000);
+  cluster.faults.add({
+    on: { links: 'into', groups: [['n0']] },
+    fault: { kind: 'slow', delay: 0, packetsPerSecond, queuePackets: 1_000 },
+  });
+  for (const sender of [1, 2, 3, 4])
+    for (let count = 0; count < 250; count++)
+      cluster.network.act(sender, ({ services }) => services.sendPrivate('x', 'n0'));
+  cluster.run(70_000);
+  return cluster;
+}
+
+test('a slow member receives bursts of small private messages and keeps its links', { tags: ['slow'] }, () => {
+  const cluster = sendPrivateBursts(100);
+  expect([cluster.network.node(0).log.next, cluster.failureReportsSince(0)]).toEqual([1_000, []]);
+});

@@ -160,7 +160,9 @@ export class PacketSequence {
       outbox.onLimit?.(limit);
       return undefined;
     }
-    const entry = new Entry(this, queue, packet, bytes);
+    // Each private message costs a datagram and an acknowledgment, so a window must not have room for hundreds of them.
+    const windowBytes = packet.kind === 'private' ? Math.max(bytes, MIN_QUEUED_BYTES) : bytes;
+    const entry = new Entry(this, queue, packet, windowBytes);
     this.queues.set(packet.kind, queue);
     queue.unsent.push(entry);
     this.charge(entry, 1);
