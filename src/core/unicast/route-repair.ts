@@ -275,7 +275,14 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 
   private timeoutFor(destination: string): number {
-    return Math.max(this.parts.settings.ackTimeout, 2 * (this.roundTrips.get(destination) ?? 0));
+    const nextHop = this.routes.nextHop(destination);
+    return Math.max(this.reportTimeoutOf(nextHop), 2 * (this.roundTrips.get(destination) ?? 0));
+  }
+
+  /** Returns the time within which a working link makes progress, in milliseconds. */
+  private reportTimeoutOf(nextHop: Peer | undefined): number {
+    const { peers, settings } = this.parts;
+    return settings.ackTimeout + (nextHop === undefined ? 0 : 2 * peers.lagOf(nextHop));
   }
 
   fire(now: number): void {
@@ -343,13 +350,13 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Reports the oldest waiting packet of each flow to its holder, unless the next hop has stopped responding. */
   private reportWaiting(): void {
-    const { context, settings } = this.parts;
+    const { now } = this.parts.context;
     const reported = new Set<string>();
     for (const [key, waiting] of this.waiting) {
-      const { ackId, from, flow, queued } = waiting;
+      const { ackId, from, to, flow, queued } = waiting;
       if (!queued.isPending) this.waiting.delete(key);
       else if (waiting.isNew) waiting.isNew = false;
-      else if (!reported.has(flow) && this.relayed.has(ackId) && context.now - queued.activeAt < settings.ackTimeout) {
+      else if (!reported.has(flow) && this.relayed.has(ackId) && now - queued.activeAt < this.reportTimeoutOf(to)) {
         reported.add(flow);
         this.sendAck(ackId, RouteOutcome.queued, from);
       }

@@ -148,3 +148,8 @@ test('a slow member receives bursts of small private messages and keeps its link
   const cluster = sendPrivateBursts(100);
   expect([cluster.network.node(0).log.next, cluster.failureReportsSince(0)]).toEqual([1_000, []]);
 });
+
+test('senders do not give up on private messages that wait for a slow link', { tags: ['slow'] }, () => {
+  const { network, running } = sendPrivateBursts(30);
+  expect(running.map((node) => network.node(node).services.router.undeliveredCount)).toEqual([0, 0, 0, 0, 0]);
+});
