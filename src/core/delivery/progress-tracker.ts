@@ -384,7 +384,7 @@ export class ProgressTracker implements Timer {
     const { peer } = neighbor;
     const progress = progressOf(neighbor);
     const origins = pageOf(behind, MAX_CHECKPOINT_ENTRIES, progress.queryCount);
-    const ranges = pageOf(this.replicas?.listUnconfirmed(progress) ?? [], MAX_CHECKPOINT_RANGES, progress.queryCount);
+    const ranges = selectRanges(this.replicas?.listUnconfirmed(progress) ?? [], progress);
     const needsStatus =
       (this.statusWaitCount > 0 && !progress.hasReported) || (ranges.length > 0 && !peers.areCapabilitiesKnown(peer));
     const needsReport = origins.length + ranges.length > 0;
@@ -426,12 +426,24 @@ function answersQueries(neighbor: Neighbor): boolean {
   return neighbor.supports(Capability.bundles);
 }
 
+/**
+ * Returns the ranges for a neighbor's next query. Half of the query always lists the oldest ranges, because a call
+ * succeeds only if several neighbors confirm its range at about the same time.
+ */
+function selectRanges(ranges: readonly MessageRange[], { isAwaited, queryCount }: Progress): readonly MessageRange[] {
+  const half = (isAwaited ? MAX_REPEATED_RANGES : MAX_CHECKPOINT_RANGES) / 2;
+  return [...ranges.slice(0, half), ...pageOf(ranges.slice(half), half, queryCount)];
+}
+
 /** Returns at most `size` items. Successive turns cover the whole list, so that stuck items do not block the others. */
 function pageOf<T>(items: readonly T[], size: number, turn: number): readonly T[] {
   if (items.length <= size) return items;
   const start = Math.min((turn % Math.ceil(items.length / size)) * size, items.length - size);
   return items.slice(start, start + size);
 }
+
+/** Maximum number of ranges in a repeated query. It then fits in one datagram, which suits a lossy or slow path. */
+const MAX_REPEATED_RANGES = 48;
 
 /** Minimum time after which a query is repeated, in milliseconds. It allows for a write to the neighbor's disk. */
 const MIN_QUERY_TIMEOUT_MS = 100;

@@ -42,6 +42,11 @@ export class Progress {
     return this.isPrompted && this.outstanding === undefined ? 0 : this.repeatAt;
   }
 
+  /** Whether a query is unanswered, so that the next query repeats it. */
+  get isAwaited(): boolean {
+    return this.outstanding !== undefined;
+  }
+
   /** Records that a query is being sent, and schedules its repetition. */
   onQuery(now: number, timeout: number, maxTimeout: number): void {
     if (this.queryAt === 0) this.attempts = 0;

@@ -1,7 +1,9 @@
 // Simulates clusters whose members are slow or cannot read their disks.
 
 import { expect, test } from 'vitest';
+import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import { createContent } from '../../../src/core/protocol/content.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
@@ -152,4 +154,28 @@ test('a slow member receives bursts of small private messages and keeps its link
 test('senders do not give up on private messages that wait for a slow link', { tags: ['slow'] }, () => {
   const { network, running } = sendPrivateBursts(30);
   expect(running.map((node) => network.node(node).services.router.undeliveredCount)).toEqual([0, 0, 0, 0, 0]);
+});
+
+test('900 concurrent calls get all replicas despite packet loss', { tags: ['slow'] }, () => {
+  const cluster = new EmulatedCluster({ seed: 1, nodes: 5 });
+  cluster.faults.add({ on: { links: 'all' }, fault: { kind: 'mtu', bytes: 1_500 } });
+  cluster.run(6_000);
+  cluster.faults.add({ on: { links: 'all' }, fault: { kind: 'loss', probability: 0.15 } });
+  const digest = rangeDigest(createContent('x'), createContent('x'));
+  const calls = cluster.network.act(0, (node) =>
+    Array.from({ length: 900 }, (_, index) => {
+      node.publish('x');
+      return node.progress.requestReplicas({ origin: node.origin, firstId: index + 1, lastId: index + 1, digest });
+    }),
+  );
+  const waiting = new Set(calls);
+  for (let step = 0; step < 100; step++) {
+    cluster.run(100);
+    for (const call of waiting) {
+      if (call.count() < 4) continue;
+      call.cancel();
+      waiting.delete(call);
+    }
+  }
+  expect(waiting.size).toBe(0);
 });
