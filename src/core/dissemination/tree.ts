@@ -194,10 +194,14 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /**
    * Announces a rumor without sending it. The announcement is normally batched. It is sent immediately if the neighbor
-   * has stated no preference, because this node may be its only source, but not for every rumor of a stream.
+   * has stated no preference, because this node may be its only source, but not for every rumor of a burst or stream.
    */
   private pushLazily(origin: Origin, link: TreeLink): void {
-    if (link.subscriptions[origin.slot] === undefined && !this.delivery.isSupplied(origin.name))
+    const { context, settings } = this.parts;
+    const isBurst =
+      (this.delivery.isLoaded || this.branchOf(origin).isWarmedUp) &&
+      context.now - link.sentAt < settings.treeUpdateInterval;
+    if (link.subscriptions[origin.slot] === undefined && !isBurst && !this.delivery.isSupplied(origin.name))
       this.announcements.addUrgent(link, origin.name);
     else this.announcements.add(link, origin.name, false);
   }

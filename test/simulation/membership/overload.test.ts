@@ -179,3 +179,17 @@ test('900 concurrent calls get all replicas despite packet loss', { tags: ['slow
   }
   expect(waiting.size).toBe(0);
 });
+
+test("members batch the announcements of an origin's first burst", () => {
+  const cluster = new EmulatedCluster({ seed: 1, nodes: 5 });
+  cluster.run(6_000);
+  let announcements = 0;
+  cluster.network.observe({
+    wants: () => false,
+    onPacket: (_at, _from, _to, kind) => void (announcements += kind === 'tree' ? 1 : 0),
+  });
+  for (let count = 0; count < 300; count++) cluster.network.act(0, (node) => node.publish('x'.repeat(100)));
+  cluster.run(2_000);
+  expect(cluster.network.node(4).log.next).toBe(300);
+  expect(announcements).toBeLessThan(300);
+});

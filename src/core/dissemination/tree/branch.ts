@@ -48,6 +48,11 @@ export class Branch {
     return Math.min(MAX_AGE_MS, Math.max(0, Math.round(now - this.earliestAt)));
   }
 
+  /** Whether more than the origin's first few rumors have arrived. */
+  get isWarmedUp(): boolean {
+    return this.count > WARM_UP_RUMORS;
+  }
+
   isChosen(peer: Peer): boolean {
     return peer === this.parent || this.isOnTrial(peer) || this.extraParents.includes(peer);
   }
@@ -178,7 +183,7 @@ export class Branch {
    * parent. The neighbor must be faster several times, so that jitter does not constantly change the tree.
    */
   private recordLead(peer: Peer, id: number): boolean {
-    if (this.rival !== peer) this.lead = this.count > WARM_UP_RUMORS ? 0 : MIN_LEAD - 1;
+    if (this.rival !== peer) this.lead = this.isWarmedUp ? 0 : MIN_LEAD - 1;
     else if (this.lastLeadId === id) return false;
     this.rival = peer;
     this.lastLeadId = id;
