@@ -102,7 +102,7 @@ export class Drain implements Timer {
     context.timers.arm(this, Math.min(now + delay, this.startedAt + settings.drainTimeout));
     // The challenge also announces the drain, so it is sent even if there is nothing to hand over.
     for (const peer of Array.from(peers.validated))
-      if (peers.hasCapability(peer, Capability.bundles) && !this.confirmed.has(peer))
+      if (!this.isRemaining(peer))
         context.outbox.send({ kind: 'challenge', challenge: this.challenge, status: vector.withEntries([]) }, peer);
     this.check();
   }
