@@ -1,8 +1,8 @@
 // Acknowledgment of received rumors (G5, L5 and X5 in docs/reference/protocol.md).
 //
 // A node acknowledges rumors by sending a Status. All rumors that arrive from one peer in one event-loop iteration
-// share one Status. Under load, the Status may be delayed to cover more rumors, like a delayed ACK in TCP. For peers
-// that support bundles, the Status may list only the affected origins instead of the full version vector.
+// share one Status. Under load, the Status may be delayed to cover more rumors, like a delayed ACK in TCP. The link
+// decides which origins the Status lists (see `Link.sendAck`).
 
 import { append } from '../collections.js';
 import { DECLINED_ID, type Rumor, type Want, want } from '../protocol/packet.js';

@@ -69,7 +69,8 @@ interface ProgressHost {
 export class ProgressTracker implements Timer {
   /**
    * Counter that tells waiting callers to check again. While a watch is open, it increases when a neighbor reports
-   * progress, and with each query because a neighbor may have become unreachable. Opening a watch increases it too.
+   * progress, and with each round of queries because a neighbor may have become unreachable. Opening a watch increases
+   * it too.
    */
   version = 0;
   /** Exists once a caller has waited for replicas. */
@@ -404,7 +405,9 @@ export class ProgressTracker implements Timer {
     if (rumor !== undefined) this.node.delivery.offer([rumor], neighbor.peer);
   }
 
-  /** Asks for a Status, which reveals the neighbor's capabilities and the IDs that this node's previous run has used. */
+  /**
+   * Asks for a Status, which reveals the neighbor's capabilities and the IDs that this node's previous run has used.
+   */
   private requestStatus(neighbor: Neighbor): void {
     const { context, peers, rumors, vector } = this.parts;
     const { peer } = neighbor;

@@ -54,9 +54,10 @@ export class ReplicaTracker {
   }
 
   /**
-   * Counts a course node whose version vector covers the messages, and returns whether there are any. A course node does
-   * not state its name, but it listens on a single port, so addresses with the same port count once. IDs that this node
-   * has not assigned yet come from a previous run, and show that the neighbor has other messages under this node's IDs.
+   * Counts a course node whose version vector covers the messages, and returns whether there are any. A course node
+   * does not state its name, but it listens on a single port, so addresses with the same port count once. IDs that this
+   * node has not assigned yet come from a previous run, and show that the neighbor has other messages under this node's
+   * IDs.
    */
   onCourseStatus(progress: Progress, nextId: number, { port }: Peer): boolean {
     if (!progress.hasReported) progress.saved = undefined;
@@ -81,5 +82,7 @@ function keyOf({ firstId, lastId, digest }: SavedRange): string {
  */
 const CONFIRMATION_TTL_MS = 1_000;
 
-/** Age at which a confirmation is renewed if its caller still waits, in milliseconds. It leaves time for packet loss. */
+/**
+ * Age at which a confirmation is renewed if its caller still waits, in milliseconds. It leaves time for packet loss.
+ */
 export const RENEWAL_AGE_MS = 300;

@@ -1,4 +1,5 @@
-// Answers the checkpoints of streams (see link/peerster-link.ts), and chooses the one neighbor that may stream each origin.
+// Answers the checkpoints of streams (see link/peerster-link.ts), and chooses the one neighbor that may stream each
+// origin.
 //
 // Several neighbors often have the rumors that a node is missing. The first neighbor to ask becomes the origin's
 // supplier, and the others are refused for as long as the supplier has more rumors and this node makes progress. During
@@ -92,8 +93,8 @@ export class StreamReceiver {
   }
 
   /**
-   * Ends the role of a supplier that has discarded this node's next rumor. It would otherwise take credit for the rumors
-   * that other neighbors send in reply to queries, and exclude their streams.
+   * Ends the role of a supplier that has discarded this node's next rumor. It would otherwise take credit for the
+   * rumors that other neighbors send in reply to queries, and exclude their streams.
    */
   onWithdrawn(origin: string, from: Peer): void {
     if (this.suppliers.get(origin)?.peer === from) this.suppliers.delete(origin);
@@ -168,8 +169,8 @@ export class StreamReceiver {
   }
 
   /**
-   * The timeout follows the pace of the transfer, because one rumor can take longer than `ackTimeout` on a slow link. An
-   * origin may also wait for its turn while its supplier delivers other origins.
+   * The timeout follows the pace of the transfer, because one rumor can take longer than `ackTimeout` on a slow link.
+   * An origin may also wait for its turn while its supplier delivers other origins.
    */
   private isStalled({ peer, progressAt, longestPause }: Supplier): boolean {
     const { context, peers, settings } = this.parts;

@@ -127,6 +127,7 @@ export class Overlay implements LinkStateListener, Timer {
     return self.choosesNeighbors ? reachable.filter(({ choosesNeighbors }) => choosesNeighbors) : [];
   }
 
+  /** Returns the record of a live member if this node may open a link to that member. */
   findLinkCandidate(epoch: string): MemberRecord | undefined {
     const { table } = this;
     const record = table.self.choosesNeighbors && table.isReachable(epoch) ? table.recordOf(epoch) : undefined;

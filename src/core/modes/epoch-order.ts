@@ -2,9 +2,9 @@
 //
 // The first message of an epoch names the previous epoch and its last ID. A receiver that is missing some of those
 // messages holds the first message without acknowledging it, and polls its neighbors. The later messages of the epoch
-// wait behind the first one like any other out-of-order rumors. If no live node offers them, the receiver skips the
-// missing messages and reports a gap. A gap is irreversible, so only validated peers can cause one. Otherwise, a single
-// datagram from any address could mute a running epoch by claiming that the epoch had ended at a very high ID.
+// wait behind the first one like any other out-of-order rumors. If no live node offers the missing messages, the
+// receiver skips them and reports a gap. A gap is irreversible, so only validated peers can cause one. Otherwise, a
+// single datagram from any address could mute a running epoch by claiming that the epoch had ended at a very high ID.
 //
 // Invariant: a node that has accepted the first message of an epoch has accepted or skipped the messages that it names.
 

@@ -1,7 +1,7 @@
-// Congestion control for the rumors that a node sends to one neighbor: NewReno with pacing, as in RFC 9002.
+// Congestion control for the traffic that a node sends to one neighbor: NewReno with pacing, as in RFC 9002.
 //
 // The window doubles in each round trip during slow start, then grows by one datagram per round trip, and shrinks once
-// per round trip in which rumors are lost. There are two additions, which both use the queuing delay (the latest
+// per round trip in which data is lost. There are two additions, which both use the queuing delay (the latest
 // round-trip time minus the lowest):
 //
 // - Slow start pauses while a queue builds, as in HyStart++ (RFC 9406), so that it does not end in a burst of losses.

@@ -26,7 +26,9 @@ export const NeighborFlag = {
   linked: 32,
 } as const;
 
-/** Round-trip time above which a member gets announcements and requests at most once per round trip, in milliseconds. */
+/**
+ * Round-trip time above which a member gets announcements and requests at most once per round trip, in milliseconds.
+ */
 export const LONG_ROUND_TRIP_MS = 250;
 
 /** What a node knows about one neighbor. Times are monotonic milliseconds. */
@@ -45,7 +47,9 @@ export class Neighbor {
   respondedAt = 0;
   /** Rate of the peer's unsolicited Statuses, in the encoding of reachability.ts. */
   statusRate = 0;
-  /** A member's round-trip estimate, which outlives its `Link`. The field is only declared, so that it takes no space. */
+  /**
+   * A member's round-trip estimate, which outlives its `Link`. The field is only declared, so that it takes no space.
+   */
   declare rtt?: RoundTripTime;
   tree: TreeLink | undefined;
   /** Exists once this node tracks the peer's progress. The field is only declared, so that it takes no space. */

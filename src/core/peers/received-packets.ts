@@ -1,5 +1,5 @@
-// The receiving end of a link's numbered packets (see link/packet-sequence.ts): a sliding bitmap, as in RFC 4303,
-// section 3.4.3. A number far outside the window means that the neighbor has started a new sequence.
+// The receiving end of a link's numbered packets (see delivery/link/packet-sequence.ts): a sliding bitmap, as in RFC
+// 4303, section 3.4.3. A number far outside the window means that the neighbor has started a new sequence.
 
 import { type IdRange, MAX_CHECKPOINT_RANGES } from '../protocol/packet.js';
 

@@ -62,8 +62,8 @@ export class Timers {
 }
 
 /**
- * Returns the pause before a request is repeated, given the time since its first attempt. The pauses grow exponentially,
- * by a quarter each, from `minMs` to `maxMs`.
+ * Returns the pause before a request is repeated, given the time since its first attempt. The pauses grow
+ * exponentially, by a quarter each, from `minMs` to `maxMs`.
  */
 export function backOff(elapsedMs: number, minMs: number, maxMs: number): number {
   return Math.max(minMs, Math.min(maxMs, Math.ceil(elapsedMs / 4)));

@@ -474,7 +474,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const ackId = this.newId();
     held.ackIds.push(ackId);
     this.heldByAckId.set(ackId, held);
-    // `held` must have the order of the queues.
+    // `restartTimeouts` requires `this.held` to be in the order in which the packets were queued.
     if (this.held.delete(held)) this.held.add(held);
     held.overtaken = 0;
     held.nextHop = nextHop;

@@ -6,7 +6,7 @@ import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, dataRequest, splitReply, type UnicastPacket } from '../protocol/packet.js';
 
-/** The packet in the care of its link, or the reason why the packet was dropped. */
+/** The packet's entry in the queue of its link, or the reason why the packet was dropped. */
 export type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;
 
 interface PeerCapabilities {

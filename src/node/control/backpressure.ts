@@ -14,7 +14,8 @@ const RETRY_AFTER_SECONDS = 1;
  * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
  *
  * @param wait The conditions that end the wait early. By default, the wait has no time limit.
- * @param destination The recipient of a private message, which waits for earlier private messages instead of the backlog.
+ * @param destination The recipient of a private message, which waits for earlier private messages instead of the
+ *   backlog.
  * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED if the node is stopping, or the error of `publish`.
  */
 export async function withBackpressure<T>(

@@ -47,7 +47,9 @@ const FEATURES = {
   'replacement of every member': [0.25],
 } as const;
 
-/** The probability of each kind of load. Each has its own random stream, so it leaves the rest of a configuration as is. */
+/**
+ * The probability of each kind of load. Each has its own random stream, so it leaves the rest of a configuration as is.
+ */
 const LOADS = { 'slow processors': 0.25, 'private bursts': 0.25, downloads: 0.25, 'replica counts': 0.3 } as const;
 
 export type Feature = keyof typeof FEATURES | keyof typeof LOADS;

@@ -21,7 +21,9 @@ export class Cursor {
   /** Number of times that the rumor `peerNextId` has been lost. */
   losses = 0;
   hasSent = false;
-  /** Whether rumors were queued. If not, the cursor only repairs rumors that were sent at once, and asks for no grant. */
+  /**
+   * Whether rumors were queued. If not, the cursor only repairs rumors that were sent at once, and asks for no grant.
+   */
   isStream = false;
   /** Number of bytes sent since the cursor last yielded to the others. */
   runBytes = 0;
@@ -93,7 +95,9 @@ export interface Span {
  */
 export type SendCause = 'push' | 'relay' | 'repair';
 
-/** Returns the union of ranges in ascending order. A report that repeats a range must not multiply the retransmissions. */
+/**
+ * Returns the union of ranges in ascending order. A report that repeats a range must not multiply the retransmissions.
+ */
 export function mergeRanges(ranges: IdRange[]): IdRange[] {
   const merged: { from: number; to: number }[] = [];
   for (const { from, to } of ranges.sort((a, b) => a.from - b.from)) {

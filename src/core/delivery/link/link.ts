@@ -1,4 +1,4 @@
-// What both kinds of link have in common. See docs/design/link.md, and "Sending under load" in
+// The base class of both kinds of link. See docs/design/link.md, and "Sending under load" in
 // docs/reference/protocol.md.
 //
 // A rumor that finds room in the window is sent at once, and stays in its origin's `Flight` until a Status acknowledges
@@ -152,9 +152,9 @@ export abstract class Link {
    * is based on the round-trip time, instead of waiting for `ackTimeout`.
    */
   protected isBusy = false;
-  /** Time of the peer's last Status with a version vector, or -1 if there was none. */
+  /** Time of the peer's last version vector or checkpoint report, or -1 if there was none. */
   protected heardAt = -1;
-  /** Time of the first rumor that was sent after the peer's last Status, or undefined if no response is pending. */
+  /** Time of the first rumor that was sent after `heardAt`, or undefined if no response is pending. */
   protected unansweredSince: number | undefined;
 
   constructor(
@@ -163,11 +163,11 @@ export abstract class Link {
     readonly peer: Peer,
   ) {}
 
-  /** Sends the rumors that a Status shows to be missing. Returns whether any of them are outstanding. */
+  /** Sends the rumors that a Status shows to be missing. Returns whether the peer still needs any. */
   abstract repair(comparison: VectorComparison, filter: GapFilter | undefined): boolean;
   /** Sends an origin's rumors from `firstId` on, whatever the peer's next ID is. */
   abstract sendFrom(origin: Origin, firstId: number): void;
-  /** Asks the peer for evidence that its `Progress` record lacks. */
+  /** Asks the peer for the evidence that is missing from its `Progress` record. */
   abstract query(query: ProgressQuery): void;
   /** Applies the answer to a checkpoint. */
   onReport?(report: Checkpoint): void;

@@ -1,8 +1,8 @@
 // Decides which part of a node's history a neighbor receives next.
 //
 // Sending history origin by origin would read each page of the log once per origin, and a neighbor with a small log
-// would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a slice,
-// each origin's rumors stay together, because runs are cheaper to acknowledge and to store.
+// would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a
+// slice, each origin's rumors stay together, because runs are cheaper to acknowledge and to store.
 
 import type { Origin } from '../../rumors/origin.js';
 import type { RumorStore } from '../../rumors/rumor-store.js';

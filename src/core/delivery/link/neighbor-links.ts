@@ -1,6 +1,7 @@
 // The open links of one node.
 //
-// Links are short-lived, because most neighbors are idle. Without load, a link is closed as soon as nothing is outstanding.
+// Links are short-lived, because most neighbors are idle. Without load, a link is closed as soon as nothing is
+// outstanding.
 
 import { LoadMeter, Pacer } from '../../peers/meters.js';
 import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';

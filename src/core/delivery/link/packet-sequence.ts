@@ -1,8 +1,8 @@
 // The packets of a link that are not rumors: one bounded queue per kind, and the numbered packets in flight.
 //
-// A packet gets its number when it first enters the link's congestion window. Every checkpoint asks about all numbers in
-// flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the same
-// number. The neighbor processes packets as they arrive, so a loss delays no other packet.
+// A packet gets its number when it first enters the link's congestion window. Every checkpoint asks about all numbers
+// in flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the
+// same number. The neighbor processes packets as they arrive, so a loss delays no other packet.
 //
 // Member records are frequent and urgent, so the neighbor reports them without waiting for a checkpoint.
 //
@@ -70,14 +70,14 @@ class Entry implements QueuedPacket {
   ) {}
 
   /**
-   * Whether the link sends the packet again after a loss. A reply with several blocks is too large for a lossy path, and
-   * an answer about history would be out of date. Their requesters ask again.
+   * Whether the link sends the packet again after a loss. A reply with several blocks is too large for a lossy path,
+   * and an answer about history would be out of date. Their requesters ask again.
    */
   get isRepeatable(): boolean {
     return this.packet.kind === 'dataReply' ? this.packet.more.length === 0 : this.packet.kind !== 'history';
   }
 
-  /** Copies the blocks of a reply that may be sent after this step. */
+  /** Copies the blocks of a reply that may be sent later, because the caller reuses their memory. */
   retain(): void {
     if (this.packet.kind === 'dataReply' && (this.number === 0 || this.isRepeatable))
       this.packet = detachBlocks(this.packet);
@@ -175,7 +175,9 @@ export class PacketSequence {
     return isPoolFull && queue.bytes > 0 ? 'totalLinkQueueBytes' : undefined;
   }
 
-  /** Returns a pending reply that contains the block of `reply`. A download also repeats requests that are only slow. */
+  /**
+   * Returns a pending reply that contains the block of `reply`. A download also repeats requests that are only slow.
+   */
   private findReply({ destination, hashValue, more, route }: DataReply, { unsent }: Queue): Entry | undefined {
     if (more.length > 0 || route?.ackId) return undefined;
     const isSame = (block: DataBlock): boolean => bytesEqual(block.hashValue, hashValue);

@@ -48,7 +48,7 @@ const MAX_BLINDLY_RESENT_BYTES = 4_800;
 const MAX_FLUSH_BYTES = 262_144;
 /** Maximum number of bytes that a sequence number adds to a packet. */
 const MAX_SEQUENCE_BYTES = 7;
-/** Maximum number of gaps that one Status of an unvalidated peer has repaired. */
+/** Maximum number of gaps that are repaired in reply to one Status from an unvalidated peer. */
 const MAX_UNVALIDATED_GAPS = 64;
 /**
  * How long an origin is included in acknowledgments after a new message from it arrives, in milliseconds. This applies
@@ -56,7 +56,9 @@ const MAX_UNVALIDATED_GAPS = 64;
  */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
-/** Number of probes without a backoff while member records are in flight. A late record causes a false failure report. */
+/**
+ * Number of probes without a backoff while member records are in flight. A late record causes a false failure report.
+ */
 const QUICK_RECORD_PROBES = 5;
 
 /** The kinds of traffic that take turns in the window. */
@@ -89,6 +91,7 @@ interface Traffic {
 /** Sends to one Peerster neighbor under congestion control. */
 export class PeersterLink extends Link implements Timer {
   private traffic: Traffic | undefined;
+  /** Set once the link has queued traffic. For a member, the estimate is shared with `Neighbor.rtt`. */
   private rtt: RoundTripTime | undefined;
   /** Number of the next checkpoint. It differs between links, so that a late report cannot match. */
   private nextNumber = 1 + (Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT);
@@ -201,8 +204,8 @@ export class PeersterLink extends Link implements Timer {
   }
 
   /**
-   * Returns whether the rumors that a peer is missing need a grant. A grant takes one more round trip, but lets the peer
-   * choose one of the neighbors that could send the rumors.
+   * Returns whether the rumors that a peer is missing need a grant. A grant takes one more round trip, but lets the
+   * peer choose one of the neighbors that could send the rumors.
    */
   private exceedsWindow(gaps: readonly Gap[]): boolean {
     let room = INITIAL_WINDOW_BYTES + this.inFlightBytes;
@@ -269,7 +272,10 @@ export class PeersterLink extends Link implements Timer {
     return this.traffic?.packets.hasUnsent('private') === true;
   }
 
-  /** A query follows the rumors that it asks about. A repeated query does not, because the rumors may be refused. */
+  /**
+   * Holds a query until the rumors that it asks about have been sent. If a query is already being held, the new query
+   * replaces it and is sent at once, because the neighbor may keep refusing the rumors.
+   */
   query(query: ProgressQuery): void {
     if (this.traffic !== undefined && this.traffic.query === undefined) this.activate().query = query;
     else this.sendQuery(query);
@@ -418,6 +424,7 @@ export class PeersterLink extends Link implements Timer {
     else if (!this.resolveCheckpoint(report, traffic)) return;
     traffic.probeCount = 0;
     traffic.activeAt = this.parts.context.now;
+    // If this link is older than the member's handshake, its estimate replaces the estimate from the handshake.
     if (this.neighbor.is(NeighborFlag.linked)) this.neighbor.rtt = traffic.window.rtt;
     this.host.wake(this);
   }

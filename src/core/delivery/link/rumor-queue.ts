@@ -144,7 +144,9 @@ export class RumorQueue {
     return cursors.filter((cursor) => cursor.reportDueAt <= now);
   }
 
-  /** Refills `history` if it has run out, and admits waiting origins early enough for their grants to arrive in time. */
+  /**
+   * Refills `history` if it has run out, and admits waiting origins early enough for their grants to arrive in time.
+   */
   plan(window: number): void {
     const mayAdmit = this.waiting.size > 0 && this.sentBytes >= window / 2;
     if (!this.hasChanged || !(this.history.size === 0 || this.mustRewind || mayAdmit)) return;
@@ -161,8 +163,8 @@ export class RumorQueue {
   }
 
   /**
-   * Moves the log order to the oldest unsent rumor. A link that is in the middle of
-   * no origin also waits for the origins that another node is supplying, so that it does not get far ahead of that node.
+   * Moves the log order to the oldest unsent rumor. If the link is not currently sending any origin, it also waits for
+   * the origins that another node is supplying, so that it does not get far ahead of that node.
    */
   private advanceOrder(): void {
     const { context, settings } = this.parts;

@@ -33,7 +33,9 @@ const RECENT_LOG_ENTRIES = 4_096;
 const MAX_QUICK_RETRIES = 3;
 /** First pause of a cursor that was refused or makes no progress, in milliseconds. It doubles up to `ackTimeout`. */
 const MIN_PAUSE_MS = 25;
-/** Size of one origin's new rumors after which the next origin goes first. Short runs would fragment the neighbor's log. */
+/**
+ * Size of one origin's new rumors after which the next origin goes first. Short runs would fragment the neighbor's log.
+ */
 const MAX_RUN_BYTES = 65_536;
 /** Number of bytes of new rumors that may overtake each byte of waiting history. */
 const FRESH_WEIGHT = 3;
