@@ -65,7 +65,16 @@ export class ProgressReporter {
 
 /** Returns the `SavedRange.digest` of a range, given the content of its first and last message. */
 export function rangeDigest(first: Content, last: Content): number {
-  return fingerprint(`${contentKey(first)}\0${contentKey(last)}`);
+  return fingerprint(`${digestOf(first)} ${digestOf(last)}`);
+}
+
+/** Digests are cached because queries are repeated, and a small query can list one large message many times. */
+const digests = new WeakMap<Content, number>();
+
+function digestOf(content: Content): number {
+  const digest = digests.get(content) ?? fingerprint(contentKey(content));
+  digests.set(content, digest);
+  return digest;
 }
 
 /** Maximum number of reports that wait for the disk, which bounds the memory use while the disk is unresponsive. */
