@@ -31,7 +31,7 @@ const MAX_RETAINED_ORIGINS = 64;
 /** A rumor that has been sent but not acknowledged. */
 interface InFlight {
   readonly rumor: Rumor;
-  /** Encoded size of the rumor, or 0 once a checkpoint accounts for it. */
+  /** The part of the window that the rumor takes, in bytes, or 0 once a checkpoint accounts for it. */
   bytes: number;
   /** Time of the last transmission. */
   sentAt: number;
@@ -80,6 +80,8 @@ export interface DeliveryListener {
 /** The state and services that all links of a node share. */
 export interface LinkHost {
   readonly listener: DeliveryListener;
+  /** Number of the current event-loop iteration. */
+  readonly iteration: number;
   /** Number of open links. */
   readonly size: number;
   /** Whether this node is currently accepting rumors at a high rate. */
@@ -278,12 +280,17 @@ export abstract class Link {
     return true;
   }
 
+  /** Returns the number of bytes of the window that a rumor takes. Call this method once per transmission. */
+  charge(rumor: Rumor): number {
+    return rumorSize(this.parts, rumor);
+  }
+
   /** Records that a rumor is in flight. Returns its previous send time, or -Infinity for a first transmission. */
   protected onSent(origin: Origin, rumor: Rumor, now: number): number {
     const flight = this.flightOf(origin);
     const at = flight.indexOf(rumor.id);
     const next = flight.inFlight[at];
-    const bytes = rumorSize(this.parts, rumor);
+    const bytes = this.charge(rumor);
     const sent = { rumor, bytes, sentAt: now };
     this.usedAt = now;
     this.unansweredSince ??= now;

@@ -18,6 +18,7 @@ import { PeersterLink } from './peerster-link.js';
 /** Opens the right kind of link for each neighbor, and runs the timer and the rate limits that the links share. */
 export class NeighborLinks implements LinkHost, Timer {
   retransmissionCount = 0;
+  iteration = 0;
   readonly load = new LoadMeter();
   /** Undefined while no link is open. */
   private links: Map<Peer, Link> | undefined;
@@ -109,8 +110,8 @@ export class NeighborLinks implements LinkHost, Timer {
 
   /** Flushes the links that were woken during this event-loop iteration. */
   flush(): void {
-    if (this.woken === undefined) return;
-    for (const link of this.woken) link.flush();
+    if (this.woken !== undefined) for (const link of this.woken) link.flush();
+    this.iteration++;
     this.woken = undefined;
   }
 

@@ -46,6 +46,8 @@ const MAX_FIRST_CHECKPOINT = 2 ** 20;
 const MAX_BLINDLY_RESENT_BYTES = 4_800;
 /** Number of bytes after which a flush yields to the event loop, so that keepalives are never far behind. */
 const MAX_FLUSH_BYTES = 262_144;
+/** Minimum part of the window that a datagram of rumors to a member takes, in bytes. */
+const MIN_DATAGRAM_CHARGE_BYTES = 600;
 /** Maximum number of bytes that a sequence number adds to a packet. */
 const MAX_SEQUENCE_BYTES = 7;
 /** Maximum number of gaps that are repaired in reply to one Status from an unvalidated peer. */
@@ -93,6 +95,8 @@ export class PeersterLink extends Link implements Timer {
   private traffic: Traffic | undefined;
   /** Set once the link has queued traffic. For a member, the estimate is shared with `Neighbor.rtt`. */
   private rtt: RoundTripTime | undefined;
+  /** The event-loop iteration of the last rumor. The rumors of one iteration share datagrams. */
+  private chargedIteration = -1;
   /** Number of the next checkpoint. It differs between links, so that a late report cannot match. */
   private nextNumber = 1 + (Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT);
 
@@ -169,6 +173,13 @@ export class PeersterLink extends Link implements Timer {
     return (
       this.usedBytes < Math.min(INITIAL_WINDOW_BYTES, this.traffic?.window.congestion.window ?? INITIAL_WINDOW_BYTES)
     );
+  }
+
+  /** A member that is short of CPU time pays per datagram, so a window must not have room for a hundred tiny ones. */
+  override charge(rumor: Rumor): number {
+    const startsDatagram = this.chargedIteration !== this.host.iteration && this.neighbor.is(NeighborFlag.linked);
+    this.chargedIteration = this.host.iteration;
+    return Math.max(super.charge(rumor), startsDatagram ? MIN_DATAGRAM_CHARGE_BYTES : 0);
   }
 
   private get usedBytes(): number {

@@ -64,6 +64,7 @@ interface RumorLink {
   readonly idleTimeout: number;
   /** Sends a rumor that has no grant, unless it is still in transit. */
   sendUngranted(origin: Origin, rumor: Rumor): void;
+  charge(rumor: Rumor): number;
   onRetransmitted(): void;
   /** Called with the neighbor's next ID. `last` is the last queued rumor if all queued rumors have just arrived. */
   onReported(origin: Origin, nextId: number, last: Rumor | undefined): void;
@@ -168,7 +169,7 @@ export class RumorSequence {
   private transmit(cursor: Cursor, rumor: Rumor): void {
     const { now, outbox } = this.parts.context;
     const { peer } = this.link;
-    const bytes = rumorSize(this.parts, rumor);
+    const bytes = this.link.charge(rumor);
     if (cursor.lost.length > 0) this.link.onRetransmitted();
     cursor.advance();
     cursor.hasSent = true;
