@@ -123,7 +123,7 @@ export interface GossipPacket {
     | MemberUpdate
     | undefined;
   /**
-   * A request to report which rumors of a stream are missing. Sent only to peers that have announced the fragments
+   * A request to report which rumors of a stream are missing. Sent only to peers that have announced the bundles
    * capability.
    */
   checkpoint:
@@ -135,7 +135,7 @@ export interface GossipPacket {
     | undefined;
   /**
    * The packet's number in the sequence of its link, by which checkpoints refer to a packet that is not a rumor. This
-   * field accompanies another field. Sent only to peers that have announced the fragments capability.
+   * field accompanies another field. Sent only to peers that have announced the bundles capability.
    */
   sequence?:
     | number
@@ -403,7 +403,7 @@ export interface StatusPacket {
    * A bit mask of the protocol extensions that the sender supports. This field is itself a Peerster extension. The bits
    * have the following meanings:
    *
-   * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
+   * - 0x1 (bundles): rumor bundles, checkpoints, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
    * - 0x4: reserved. Nodes do not set this bit and ignore it.
    * - 0x8 (routes): name exchange and route repair.
@@ -1003,7 +1003,7 @@ export interface CheckpointEntry {
   onDisk?: boolean | undefined;
 }
 
-/** A half-open range of rumor IDs. */
+/** A half-open range of rumor IDs or sequence numbers. */
 export interface IdRange {
   /** The first ID of the range. */
   from?:
