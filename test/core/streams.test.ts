@@ -12,6 +12,7 @@ import {
   status,
 } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import { FakeDurableLog } from './fake-durable-log.js';
 import { NodeHarness, peer } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -145,6 +146,47 @@ describe('the sender of a stream', () => {
   test('counts the rumors that were sent without a stream against its initial window', () => {
     const node = sendDirectly().publish(...Array.from({ length: 20 }, () => 'x'.repeat(1_000)));
     expect(idsOf(node.takeSent())).toEqual([11, 12]);
+  });
+
+  /** Returns a node that waits for a replica of its 15th message, which does not fit in the window. */
+  function awaitQueuedMessage(): NodeHarness {
+    const node = sendDirectly().publish(...Array.from({ length: 5 }, () => 'x'.repeat(1_000)));
+    node.run(({ progress }) => progress.requestReplicas({ origin: 'Ann', firstId: 15, lastId: 15, digest: 1 }));
+    return node;
+  }
+
+  function isQuery({ packet }: ReturnType<NodeHarness['takeSent']>[number]): boolean {
+    return packet.kind === 'checkpoint' && packet.progress !== undefined;
+  }
+
+  test('holds a progress query until the messages that it asks about have been sent', () => {
+    const node = awaitQueuedMessage();
+    const before = node.wait(5).takeSent();
+    expect(before.some(isQuery)).toBe(false);
+    const after = report(node, lastCheckpointOf(before).number, entry(13));
+    expect(after.filter(isQuery)).toHaveLength(1);
+    expect(idsOf(after.slice(0, after.findIndex(isQuery)))).toEqual([13, 14, 15]);
+  });
+
+  test('sends a repeated progress query although its messages are still queued', () => {
+    const sent = awaitQueuedMessage().wait(150).takeSent();
+    expect(idsOf(sent)).not.toContain(15);
+    expect(sent.filter(isQuery)).toHaveLength(1);
+  });
+
+  test.each([
+    { count: 5_000, hasDisk: true, isOnDisk: true },
+    { count: 2_000, hasDisk: true, isOnDisk: false },
+    { count: 5_000, hasDisk: false, isOnDisk: false },
+  ])('marks only old history in a durable log as on disk (%o)', ({ count, hasDisk, isOnDisk }) => {
+    const node = new NodeHarness({
+      peers: [a],
+      settings: { extensions: true },
+      ...(hasDisk && { storage: new FakeDurableLog() }),
+    });
+    node.receive(a, ...Array.from({ length: count }, (_, index) => rumor('Ann', index + 1, 'x')));
+    const { entries } = lastCheckpointOf(node.clear().receive(b, EMPTY_VECTOR).takeSent());
+    expect(entries.map((each) => each.isOnDisk === true)).toEqual([isOnDisk]);
   });
 
   test('sends a new message before the history of another origin', () => {

@@ -3,6 +3,8 @@
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import type { Node } from '../../src/core/node.js';
+import { CongestionController, type RoundTripTime } from '../../src/core/peers/congestion.js';
+import type { Peers } from '../../src/core/peers/peers.js';
 import {
   ALL_ORIGINS,
   Capability,
@@ -13,6 +15,7 @@ import {
   type Rumor,
   routeRumor,
   rumor,
+  STANDARD_CAPABILITIES,
   searchReply,
   searchRequest,
   searchResult,
@@ -21,7 +24,9 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import { type Bundle, decode, encode, encodedSize, unbundle } from '../../src/wire/codec.js';
-import { SendQueue, sendBatch } from '../../src/wire/endpoint.js';
+import { BundlingQueue, SendQueue, sendBatch } from '../../src/wire/endpoint.js';
+import type { PathLayer } from '../../src/wire/path-layer.js';
+import { NodeHarness, peer } from '../core/node-harness.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { fromHex } from './support/hex.js';
 
@@ -169,5 +174,27 @@ test.each([0, 1_300, 1_360, 1_390, 3_000])(
     const shared = sent.filter(({ kind }) => kind === 'bundle');
     expect(Math.max(...shared.map(encodedSize))).toBeLessThan(1_410);
     expect(sent.length).toBeLessThan(18); // The small number of datagrams shows that most rumors were bundled.
+  },
+);
+
+test.each([
+  { roundTripMs: 1, lossAgeMs: 10_000, datagrams: 1 },
+  { roundTripMs: 1, lossAgeMs: 9_000, datagrams: 4 },
+  { roundTripMs: 50, lossAgeMs: 10_000, datagrams: 4 },
+])(
+  'a burst fills whole bundles only on a short path without recent losses (%o)',
+  ({ roundTripMs, lossAgeMs, datagrams }) => {
+    const member = peer(1);
+    const { node } = new NodeHarness({ peers: [member], settings: { extensions: true } });
+    (node.peers as Peers).link(member, 'Bob', STANDARD_CAPABILITIES);
+    const rtt = node.peers.find(member)?.rtt as RoundTripTime;
+    rtt.addSample(roundTripMs);
+    new CongestionController(rtt).onLost(0, 0, node.context.now - lossAgeMs);
+    const paths: Pick<PathLayer, 'maxPacketBytes'> = { maxPacketBytes: () => 9_000 };
+    const queue = new BundlingQueue(() => paths as PathLayer);
+    for (let id = 1; id <= 64; id++) queue.add(rumor('Ann', id, 'x'.repeat(100)), member);
+    const sent: (Packet | Bundle)[] = [];
+    queue.flush(node, (datagram) => sent.push(datagram));
+    expect(sent).toHaveLength(datagrams);
   },
 );

@@ -166,18 +166,23 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );
 
-const checkpointEntry = fc.record({
-  origin: name,
-  nextId: uint32,
-  ranges: fc.array(fc.record({ from: uint32, to: uint32 }), { maxLength: 3 }),
-  isRefused: fc.boolean(),
-});
+const idRange = fc.record({ from: uint32, to: uint32 });
+const checkpointEntry = fc.record(
+  {
+    origin: name,
+    nextId: uint32,
+    ranges: fc.array(idRange, { maxLength: 3 }),
+    isRefused: fc.boolean(),
+    isOnDisk: fc.constant(true),
+  },
+  { requiredKeys: ['origin', 'nextId', 'ranges', 'isRefused'] },
+);
 const progressEntry = fc.record(
   {
     origin: name,
     nextId: uint32,
     saved: fc.array(fc.record({ firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }), { maxLength: 3 }),
-    retained: fc.record({ from: uint32, to: uint32 }),
+    retained: idRange,
   },
   { requiredKeys: ['origin', 'nextId', 'saved'] },
 );
@@ -186,6 +191,7 @@ const checkpoint: fc.Arbitrary<Checkpoint> = fc.record(
     kind: fc.constantFrom('checkpoint', 'checkpointReport'),
     number: fc.maxSafeNat(),
     entries: fc.array(checkpointEntry, { maxLength: 3 }),
+    packets: fc.array(idRange, { minLength: 1, maxLength: 3 }),
     progress: fc.record({ origins: fc.array(progressEntry, { maxLength: 3 }), holder: name }),
   },
   { requiredKeys: ['kind', 'number', 'entries'] },
@@ -232,6 +238,13 @@ const members: fc.Arbitrary<Packet> = fc
   .tuple(fc.array(memberRecord, { maxLength: 3 }), fc.array(uint32))
   .map((fields) => memberUpdate(...fields));
 
+const numbered: fc.Arbitrary<Packet> = fc
+  .tuple(
+    fc.oneof(unicast, extendedRequest, multiBlockReply, extendedReply, history, members).filter(isBulkPacket),
+    fc.integer({ min: 1, max: 2 ** 32 - 1 }),
+  )
+  .map((fields) => withSequence(...fields));
+
 const pathPacket: fc.Arbitrary<PathPacket> = fc.oneof(
   fc.tuple(uint32, fc.option(bytes, { nil: undefined })).map((fields) => pathProbe(...fields)),
   fc.integer({ min: 1, max: 5_000 }).chain((size) => fc.constantFrom(...splitPacket(new Uint8Array(size).fill(size)))),
@@ -245,7 +258,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   fingerprints,
   extendedRequest,
   multiBlockReply,
-  fc.tuple(multiBlockReply.filter(isBulkPacket), fc.integer({ min: 1 })).map((fields) => withSequence(...fields)),
+  numbered,
   extendedReply,
   bundle,
   tree,

@@ -97,11 +97,12 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
     }
     case 'checkpoint':
     case 'checkpointReport': {
-      const entries = packet.entries.map(({ origin, nextId, ranges, isRefused }) => ({
+      const entries = packet.entries.map(({ origin, nextId, ranges, isRefused, isOnDisk }) => ({
         origin,
         nextId,
         ranges: [...ranges],
         ...(isRefused && { refused: true }),
+        ...(isOnDisk && { onDisk: true }),
       }));
       const progress = packet.progress && {
         origins: packet.progress.origins.map(({ nextId, saved, ...entry }) => ({
