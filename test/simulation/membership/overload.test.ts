@@ -193,3 +193,16 @@ test("members batch the announcements of an origin's first burst", () => {
   expect(cluster.network.node(4).log.next).toBe(300);
   expect(announcements).toBeLessThan(300);
 });
+
+test('small messages that are published one by one cause no failure report at 30 packets per second', () => {
+  const cluster = new EmulatedCluster({ seed: 1, nodes: 5 });
+  cluster.run(6_000);
+  for (const name of cluster.network.names)
+    cluster.faults.add({
+      on: { links: 'into', groups: [[name]] },
+      fault: { kind: 'slow', delay: 0, packetsPerSecond: 30, queuePackets: 1_000 },
+    });
+  cluster.runPublishing(500, 900, [0, 1, 2]);
+  cluster.checkConvergence(40_000, 'the burst');
+  expect([cluster.failures, cluster.failureReportsSince(0)]).toEqual([[], []]);
+});

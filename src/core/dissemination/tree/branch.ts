@@ -23,7 +23,7 @@ export class Branch {
   private suspendedUntil = 0;
   private parent: Peer | undefined;
   private extraParents: readonly Peer[] = NO_PEERS;
-  /** Number of new rumors received from this origin. */
+  /** Number of new rumors of this origin. */
   private count = 0;
   private lastId = 0;
   /**
@@ -69,6 +69,7 @@ export class Branch {
 
   /** Records that this node has published a rumor. */
   onPublished(now: number): void {
+    this.count++;
     this.earliestAt = now;
   }
 
