@@ -47,7 +47,7 @@ export class Backlog {
     if (own === undefined) return false;
     if (this.isPinned) return true;
     const { logEntries, logBytes } = this.parts.rumors.limits;
-    const firstId = this.progress.replicatedEnd(own);
+    const firstId = Math.max(this.progress.replicatedEnd(own), own.firstRetainedId);
     const bytes = this.publishedBytes - (this.offsets.findFrom(firstId) ?? this.publishedBytes);
     const fraction = Math.max(own.countMessagesFrom(firstId) / logEntries, bytes / logBytes);
     return fraction >= MAX_LOG_FRACTION && this.progress.hasRecipient(own);
