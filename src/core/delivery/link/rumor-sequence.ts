@@ -309,6 +309,7 @@ export class RumorSequence {
     if (nextId > peerNextId) cursor.losses = 0;
     if (nextId > peerNextId && !isRefused) cursor.pauses = 0;
     cursor.peerNextId = nextId;
+    cursor.askAt = now + CHECKPOINT_DELAY_MS;
     cursor.next = Math.max(cursor.next, nextId);
     const sendable = sendableRange(this.parts, origin, nextId, this.link.peer);
     cursor.end = Math.min(cursor.end, sendable.to);
@@ -323,7 +324,6 @@ export class RumorSequence {
     if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
       cursor.grantedUntil = now + settings.ackTimeout + this.parts.peers.lagOf(this.link.peer);
-      cursor.askAt = now + CHECKPOINT_DELAY_MS;
       if (nextId < cursor.next) this.askAboutHole(cursor);
     }
     this.queue.refresh(cursor);
