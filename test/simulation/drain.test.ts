@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { DrainReport } from '../../src/core/node/drain.js';
+import { status } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
@@ -264,4 +265,20 @@ test('removing most members of an emulated cluster at once loses none of their m
       expect([drainReport, network.node(0).nextId(origin)], replayHint(seed)).toEqual([COMPLETE, 11]);
     }
   }
+});
+
+test('a restarted member declines the history although an empty neighbor answers before its seed', () => {
+  const { network, nodes, spawn } = start('membership', 3, { settings: { linkTimeout: 60_000 } });
+  nodes[2].stop();
+  const send = network.send.bind(network);
+  network.send = (bytes, from, to) => {
+    if (from !== network.peer(0)) send(bytes, from, to);
+    else if (to !== network.peer(1)) network.queue.put(network.now + 60, () => send(bytes, from, to));
+  };
+  publish(nodes[0], 20);
+  network.run(3_000);
+  const joiner = spawn(2, { joinHistory: 0 });
+  nodes[1].command(({ context }) => context.outbox.send(status([]), network.peer(2)));
+  network.run(5_000);
+  expect([joiner.node.nextId(nodes[0].node.origin), joiner.node.log.at(0).kind]).toEqual([21, 'gap']);
 });

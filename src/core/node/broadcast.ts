@@ -75,7 +75,7 @@ export class Broadcast {
   start(): void {
     const { context, settings, rumors, peers } = this.parts;
     if (settings.joinHistory < LIMITS.maxRumorId && rumors.origins.length === 0)
-      this.join = new Join(this.parts, this.history);
+      this.join = new Join(this.parts, this.history, this);
     // Restored messages can be part of the backlog. Queries must not start the tracking, because that changes the run.
     if (rumors.log.next > 0) this.ownBacklog ??= new Backlog(this.parts, this.progress);
     this.beginCatchUp(context.now);

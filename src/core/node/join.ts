@@ -10,6 +10,7 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import { solicitStatus } from '../delivery/statuses.js';
+import type { Overlay } from '../membership/overlay.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, historyPacket, type Status, type StatusContent, statusOf, type Want } from '../protocol/packet.js';
@@ -32,6 +33,7 @@ export class Join implements Timer {
   constructor(
     private readonly parts: NodeComponents,
     private readonly history: History,
+    private readonly node: { readonly membership: { readonly overlay: Overlay } | undefined },
   ) {
     if (parts.peers.count > 0) this.onPeerAdded();
   }
@@ -63,11 +65,20 @@ export class Join implements Timer {
 
   fire(now: number): void {
     const { peers, context, settings } = this.parts;
-    if (now >= this.deadline) return this.end();
+    if (now >= this.deadline || this.areAllEmpty) return this.end();
     const awaited = this.listAwaited();
     for (const peer of awaited) this.request(peer);
     const isRecent = this.elapsed < settings.historyTimeout || this.deadline < Number.POSITIVE_INFINITY;
     if (peers.count > 0) context.timers.arm(this, now + (isRecent ? RETRY_INTERVAL_MS : IDLE_RETRY_INTERVAL_MS));
+  }
+
+  /** Whether no neighbor has any history. A member first waits for its links, because its first neighbor may lag. */
+  private get areAllEmpty(): boolean {
+    if (this.emptyPeers.size === 0 || this.listAwaited().length > 0) return false;
+    const { peers, settings } = this.parts;
+    const overlay = this.node.membership?.overlay;
+    if (overlay === undefined) return true;
+    return overlay.hasJoined && peers.count >= Math.min(settings.minNeighbors, overlay.listLinkCandidates().length);
   }
 
   private get elapsed(): number {
@@ -87,7 +98,7 @@ export class Join implements Timer {
     const upTo = scope.kind === 'range' ? scope.upTo : undefined;
     if (want.length === 0 && upTo === undefined && this.after === '') {
       this.emptyPeers.add(from);
-      if (this.listAwaited().length === 0) this.end();
+      if (this.areAllEmpty) this.end();
       return;
     }
     const declined = want.filter((entry) => entry.identifier > this.after && this.decline(entry, from));
