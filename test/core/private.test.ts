@@ -167,9 +167,10 @@ test('each private message gets a distinct nonzero ID if the next hop supports d
     .receive(a, status([], ALL_ORIGINS, Capability.bundles))
     .receive(a, rumor('Ann', 1, 'x'));
   node.takeSent();
-  for (let count = 0; count < 50; count++) node.run((core) => core.services.sendPrivate('hi', 'Ann'));
+  // The peer sends no reports, so the messages must fit in the initial window.
+  for (let count = 0; count < 10; count++) node.run((core) => core.services.sendPrivate('hi', 'Ann'));
   const ids = node.takePackets('private').map((one) => one.packet.id);
-  expect(new Set(ids).size).toBe(50);
+  expect(new Set(ids).size).toBe(10);
   expect(ids).not.toContain(0);
 });
 

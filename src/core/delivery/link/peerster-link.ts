@@ -33,7 +33,7 @@ import { type Gap, MAX_CHEAP_STATUS_BYTES, sendableRange } from '../statuses.js'
 import type { VectorComparison } from '../vector-comparison.js';
 import { type GapFilter, Link, type ProgressQuery, rumorSize } from './link.js';
 import { isRecordReport, PacketSequence } from './packet-sequence.js';
-import { type Listing, RumorSequence } from './rumor-sequence.js';
+import { type RumorListing, RumorSequence } from './rumor-sequence.js';
 import { SendWindow } from './send-window.js';
 
 /** Interval at which a rumor that is being read from disk is requested again, in milliseconds. */
@@ -69,7 +69,7 @@ const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply'] a
 interface UnansweredCheckpoint {
   readonly number: number;
   readonly sentAt: number;
-  readonly listing: Listing;
+  readonly listing: RumorListing;
 }
 
 /** The state that a link needs only while it has queued traffic. Most links of a large network never do. */

@@ -3,7 +3,7 @@
 // Each checkpoint lists the sent rumors as `Span`s of consecutive IDs. Its report names the missing IDs, and only those
 // are sent again. A report also grants or refuses each origin (see `SendCause`).
 //
-// Invariant: each unresolved span is either in `unlisted` or in the `Listing` of an unanswered checkpoint.
+// Invariant: each unresolved span is either in `unlisted` or in the `RumorListing` of an unanswered checkpoint.
 
 import { INITIAL_WINDOW_BYTES } from '../../peers/congestion.js';
 import {
@@ -43,7 +43,7 @@ const FRESH_WEIGHT = 3;
 const MAX_LOADING_SENDERS = 16;
 
 /** The rumors that one checkpoint asks about. Each entry belongs to the cursor with the same index. */
-export interface Listing {
+export interface RumorListing {
   readonly entries: readonly CheckpointEntry[];
   readonly cursors: readonly Cursor[];
   readonly spans: readonly Span[];
@@ -219,7 +219,7 @@ export class RumorSequence {
   }
 
   /** Takes as many spans and requests for grants as fit in one checkpoint. */
-  takeListing(): Listing {
+  takeListing(): RumorListing {
     const ranges = new Map<Cursor, IdRange[]>();
     const [spans, rest]: [Span[], Span[]] = [[], []];
     let ids = 0;
@@ -255,7 +255,7 @@ export class RumorSequence {
   }
 
   /** Asks again about the rumors of a checkpoint that was lost, or whose report was lost. */
-  onUnanswered({ cursors, spans }: Listing): void {
+  onUnanswered({ cursors, spans }: RumorListing): void {
     const { now } = this.parts.context;
     const unresolved = spans.filter((span) => span.cursor.spans.has(span));
     for (const cursor of cursors) cursor.askAt = Math.min(cursor.askAt, now);
@@ -267,7 +267,7 @@ export class RumorSequence {
   // Reports.
 
   /** Applies the report for a checkpoint that was sent at `askedAt`. */
-  onReport({ cursors, spans }: Listing, entries: readonly CheckpointEntry[], askedAt: number): void {
+  onReport({ cursors, spans }: RumorListing, entries: readonly CheckpointEntry[], askedAt: number): void {
     const byCursor = new Map(cursors.map((cursor, at) => [cursor, entries[at] as CheckpointEntry]));
     for (const span of spans)
       if (span.cursor.spans.has(span)) this.resolve(span, byCursor.get(span.cursor) as CheckpointEntry, askedAt);
