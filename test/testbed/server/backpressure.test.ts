@@ -86,7 +86,7 @@ test('the timeout covers the waits for the backlog and for replicas together', a
 
 test.each([
   ['readiness', '', 'asking its peers'],
-  ['a route', 'nobody', 'searching for a route'],
+  ['a route', 'absent', 'searching for a route'],
 ])('the timeout ends the wait for %s', async (_, destination, activity) => {
   const { node, networks } = await start();
   if (destination === '')
