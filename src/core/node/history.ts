@@ -518,7 +518,11 @@ export class History implements Timer {
     const witness = sources.find(({ isFetched, peer }) => isFetched && this.isTrusted(peer));
     if (witness === undefined) return;
     // A lower start needs no evidence, because it only makes the gap smaller.
-    this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowestStartOf(sources), witness);
+    // A member's offer also counts after its link has closed. The next wait then dials that member.
+    const offers = this.offers
+      .list(wait.origin)
+      .filter(({ firstId, nextId }) => wait.missingId < firstId && firstId < nextId);
+    this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowestStartOf([...sources, ...offers]), witness);
     if (this.nextIdOf(wait.origin) > wait.missingId) this.announce([wait.origin]);
   }
 
@@ -561,7 +565,7 @@ function reasonOf({ wantedId, missingId }: Wait): GapReason {
   return wantedId > missingId ? 'declined' : 'unavailable';
 }
 
-function lowestStartOf(sources: readonly Answer[]): number {
+function lowestStartOf(sources: readonly HistoryRange[]): number {
   return sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
 }
 
