@@ -20,7 +20,8 @@ handleRequests({
     const nodes = await openNetwork(options);
     await burst(nodes, 0, messages);
     const metrics = await burst(nodes, messages, 2 * messages);
-    const errors = nodes.reduce((sum, node) => sum + countLogErrors(node, nodes, 2 * messages), 0);
+    let errors = 0;
+    for (const node of nodes) errors += await countLogErrors(node, nodes, 2 * messages);
     if (errors > 0) throw new Error(`${errors} messages are missing or out of order`);
     return metrics;
   },

@@ -24,11 +24,12 @@ export function publish(origins: readonly UdpNode[], from: number, to: number): 
  * Checks a node's log against the first `count` messages from `publish`. Returns the number of messages that are
  * missing, duplicated, or stored with the wrong origin, ID or payload.
  */
-export function countLogErrors(node: UdpNode, origins: readonly UdpNode[], count: number): number {
+export async function countLogErrors(node: UdpNode, origins: readonly UdpNode[], count: number): Promise<number> {
   const log = node.query((core) => core.log);
   const remaining = new Set(Array.from({ length: count }, (_, messageIndex) => messageIndex));
   let wrong = 0;
   for (let position = log.oldest; position < log.end; position++) {
+    while (log.read(position) === undefined) await new Promise<void>((resolve) => log.whenReadable(position, resolve));
     const entry = readEntry(log, position);
     if (entry === undefined) continue;
     const { origin, id } = entry;
