@@ -4,6 +4,12 @@
 // the node when the data is saved. It also runs the periodic work: syncing, retention, retrying writes, and
 // recording the peers and the progress marker. The same code runs on real and emulated disks.
 //
+// Every host takes the same steps, in this order:
+// 1. `openNodeStorage` recovers the log and saves the start of the run.
+// 2. `attach` creates the node from the restored state and starts the periodic work.
+// 3. `flush` ends each event-loop iteration.
+// 4. `close` marks a clean shutdown. A crash skips this step.
+//
 // The incarnation identifies the log's sequence of positions. Whenever messages may have been lost, a new incarnation
 // starts, so that a client cannot mistake an old position for a new one.
 
@@ -17,7 +23,7 @@ import type { MessageRequest, StorageControl, StoredResponse } from '../control/
 import type { SyncMode } from '../sync-mode.js';
 import type { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk, LogProgress } from './log/log-disk.js';
-import { hasLimit, type LogStore } from './log/log-store.js';
+import type { LogStore, SaveCallback } from './log/log-store.js';
 import { type MetadataRecord, summarizeStored, withAcceptance } from './log/records.js';
 import type { PeerStore } from './peer-store.js';
 import type { StorageClock } from './storage-clock.js';
@@ -72,7 +78,8 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** The high-water mark that was last written to the progress marker. */
   private recordedProgress: LogProgress | undefined;
   private hasRenewed: boolean;
-  private hasFailed = false;
+  private isOpen = false;
+  private failure: PeersterError | undefined;
   /** Whether `watchForStall` is waiting for a write. */
   private isWatching = false;
   private readonly syncTimer: Timer;
@@ -143,23 +150,41 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   /**
-   * Hands the restored state to a new node. This method can be called only once, because the storage drops its
-   * reference so that the restored messages can be garbage collected.
+   * Saves the start of the run. A full disk is tolerated if the incarnation is unchanged, so that the node can still
+   * serve reads. Only `openNodeStorage` calls this method.
    */
-  openLog(): OpenedLog {
-    const { restored } = this;
-    if (restored === undefined) throw new Error('this storage is already in use by a node');
-    this.restored = undefined;
-    return { log: this, restored };
+  open(onOpened: SaveCallback): void {
+    const { store } = this;
+    const finish: SaveCallback = (error) => {
+      this.isOpen = true;
+      onOpened((this.failure ??= error));
+    };
+    store.flush();
+    store.whenSaved((error) => {
+      if (error !== undefined && (error !== store.full || this.isNewIncarnation)) finish(error);
+      else this.recordProgress(() => store.maintain(() => finish(undefined)));
+    }, false);
   }
 
-  /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
-  attach(host: StorageHost): void {
+  /**
+   * Creates the node from the restored state, and connects the storage to the node's host. Call this method once, after
+   * the storage has opened. If the disk has failed in the meantime, the host's `onFailure` is called.
+   *
+   * @returns The result of `createNode`.
+   */
+  attach<T>(host: StorageHost, createNode: (log: OpenedLog) => T): T {
+    const { restored } = this;
+    if (!this.isOpen) throw new Error('this storage has not opened yet');
+    if (restored === undefined) throw new Error('this storage is already in use by a node');
+    this.restored = undefined; // Let the restored state be garbage collected.
+    const node = createNode({ log: this, restored });
     this.host = host;
     this.segments.damage.attach(host);
     this.store.getFirstKeptPosition = () => host.query((node) => node.backlogPosition);
     this.peersTimer.start();
-    this.scheduleMaintenance();
+    this.maintenanceTimer.start();
+    if (this.failure !== undefined) host.onFailure(this.failure);
+    return node;
   }
 
   append(entry: DurableEntry): void {
@@ -213,20 +238,6 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.sync === 'interval') this.syncTimer.start();
   }
 
-  /**
-   * Resolves when the incarnation is saved. A full disk is tolerated if the incarnation is unchanged, so that the node
-   * can still serve reads. Rejects with DISK_FAILED.
-   */
-  async opened(): Promise<void> {
-    await new Promise<void>((resolve, reject) =>
-      this.store.whenSaved((error) => {
-        if (error === undefined || (error === this.store.full && !this.isNewIncarnation)) resolve();
-        else reject(error);
-      }, false),
-    );
-    await Promise.all([this.recordProgress(), new Promise<void>((resolve) => this.store.maintain(resolve))]);
-  }
-
   saved(): Promise<void> {
     this.host?.requestFlush();
     return new Promise((resolve, reject) => {
@@ -263,19 +274,23 @@ export class NodeStorage implements DurableLog, StorageControl {
    * Saves as much pending data as the disk allows and closes the files. Call this method once, while the node can still
    * run a step.
    */
-  async close(): Promise<void> {
+  close(onClosed: () => void): void {
+    let pendingCount = 2;
+    const onPartClosed = (): void => {
+      if (--pendingCount === 0) onClosed();
+    };
     this.segments.close();
-    const repairsSaved = new Promise<void>((resolve) => this.segments.damage.close(resolve));
+    this.segments.damage.close(onPartClosed);
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();
     this.flush();
     this.syncTimer.dispose();
     this.maintenanceTimer.dispose();
-    const error = await new Promise((resolve) => this.store.close(resolve));
-    if (error === undefined) this.savedProgress = this.progress;
-    await this.recordProgress();
-    await repairsSaved;
+    this.store.close((error) => {
+      if (error === undefined) this.savedProgress = this.progress;
+      this.recordProgress(onPartClosed);
+    });
   }
 
   private get progress(): LogProgress {
@@ -286,13 +301,8 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.store.maintain(() => {
       if (this.store.failure !== undefined) return this.fail(this.store.failure);
       this.watchForStall();
-      this.scheduleMaintenance();
+      this.maintenanceTimer.start();
     });
-  }
-
-  /** Schedules `maintain`, except on an emulated disk without retention limits, which needs it only while it is full. */
-  private scheduleMaintenance(): void {
-    if (this.disk.reserve !== undefined || hasLimit(this.options.retention)) this.maintenanceTimer.start();
   }
 
   private recordPeersPeriodically(): void {
@@ -303,16 +313,14 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** Updates the progress marker if it is out of date, and schedules another check. */
   private recordNewProgress(): void {
     if (this.recordedProgress === this.savedProgress || this.disk.recordProgress === undefined) return;
-    void this.recordProgress();
+    this.recordProgress(() => {});
     this.progressTimer.start();
   }
 
-  private recordProgress(): Promise<void> {
+  private recordProgress(onDone: () => void): void {
     this.recordedProgress = this.savedProgress;
-    return new Promise((resolve) => {
-      if (this.disk.recordProgress === undefined) resolve();
-      else this.disk.recordProgress(this.savedProgress, resolve);
-    });
+    if (this.disk.recordProgress === undefined) onDone();
+    else this.disk.recordProgress(this.savedProgress, onDone);
   }
 
   /** Returns the metadata records that must be saved atomically with an entry that this node has created. */
@@ -427,9 +435,9 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   private fail(error: PeersterError): void {
-    if (this.hasFailed || this.host === undefined) return;
-    this.hasFailed = true;
-    this.host.onFailure(error);
+    if (this.failure !== undefined) return;
+    this.failure = error;
+    this.host?.onFailure(error);
   }
 }
 

@@ -6,7 +6,7 @@ import type { IdRange } from '../../core/protocol/packet.js';
 import { type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
 import { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk } from './log/log-disk.js';
-import { type LogStore, openLogStore } from './log/log-store.js';
+import { type LogStore, openLogStore, type SaveCallback } from './log/log-store.js';
 import { LAST_OWN_ORIGIN_KEY, NodeStorage } from './node-storage.js';
 import { LOST_IDS_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions } from './storage-host.js';
@@ -16,13 +16,13 @@ const REQUEST_SEED_KEY = 'request-seed';
 const CLUSTER_KEY = 'cluster';
 
 /**
- * Opens a node's storage and restores the state of the previous run. Await `opened` on the result before exposing the
- * incarnation to clients.
+ * Opens a node's storage and restores the state of the previous run.
  *
+ * @param onOpened Called when the host may call `attach` and show the incarnation to clients, or with DISK_FAILED.
  * @throws DISK_FAILED, INVALID_NAME if the log belongs to another node, or INVALID_SETTING if it belongs to another
  *   cluster.
  */
-export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): NodeStorage {
+export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions, onOpened: SaveCallback): NodeStorage {
   const { peerOf } = options;
   const store = openStore(disk, options);
   checkOrStoreCluster(store, options);
@@ -58,7 +58,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     lostOwnIds,
     mayHaveLostData: dataLossReason !== undefined,
   });
-  store.flush();
+  storage.open(onOpened);
   return storage;
 }
 

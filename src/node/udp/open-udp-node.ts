@@ -33,6 +33,8 @@ import { type Directories, resolveDirectories } from '../storage/blobs/file-stor
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkDataVersion } from '../storage/data-version.js';
 import type { Retention } from '../storage/log/log-store.js';
+import type { NodeStorage } from '../storage/node-storage.js';
+import type { NodeStorageOptions } from '../storage/storage-host.js';
 import { checkSyncMode, type SyncMode } from '../sync-mode.js';
 import {
   type Address,
@@ -284,7 +286,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     pinned = () => node.pinnedPeers();
     return node;
   } catch (error) {
-    await storage?.close();
+    if (storage !== undefined) await new Promise<void>((resolve) => storage.close(resolve));
     if (storedFiles !== undefined) closeVolume(storedFiles.volume);
     throw error;
   }
@@ -340,7 +342,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
       ),
     );
     const logDisk = openLogDirectory(directory);
-    const storage = openNodeStorage(logDisk, {
+    const storageOptions: NodeStorageOptions = {
       ...options,
       directory,
       limits: memoryLimits(memory, options.settings),
@@ -371,8 +373,11 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
         report('warn', error?.message ?? 'disk space is available again, and all pending writes are stored', {
           directory,
         }),
+    };
+    let storage: NodeStorage | undefined;
+    await new Promise<void>((resolve, reject) => {
+      storage = openNodeStorage(logDisk, storageOptions, (error) => (error === undefined ? resolve() : reject(error)));
     });
-    await storage.opened();
     return { storedFiles, storage, logDisk };
   } catch (error) {
     closeVolume(volume);

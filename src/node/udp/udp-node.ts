@@ -102,7 +102,9 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       (act) => this.command(({ files }) => act(files)),
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
-    this.endpoint = this.makeEndpoint();
+    this.endpoint =
+      parts.storage?.attach(this.makeStorageHost(), (storage) => this.makeEndpoint({ storage })) ??
+      this.makeEndpoint({ segments: new MemorySegments() });
     this.stallLogger = new StallLogger((now) => this.node.listStalls(now), parts.report);
     this.onEvent(
       new Set(['dropped']),
@@ -112,7 +114,6 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     if (parts.storedFiles !== undefined) void this.node.files;
     this.configuredPeers = this.makeConfiguredPeers();
     for (const { address, resolved } of parts.startupPeers) this.configuredPeers.track(address, resolved);
-    parts.storage?.attach(this.makeStorageHost());
     parts.keyFile?.watch((keys) => this.setClusterKeys(keys), this.closing);
     this.path = this.listen();
     if (parts.membership !== undefined) this.startMembershipMonitor();
@@ -224,7 +225,11 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     if (this.backlog === undefined) this.endpoint.flush(); // Send any pending packets once before closing the socket.
     this.flushScheduler.stop();
     this.socket.close();
-    this.closed = Promise.all([this.fileStore.close(), this.storage?.close()]).then(() => {});
+    const { fileStore, storage } = this;
+    this.closed = Promise.all([
+      fileStore.close(),
+      storage && new Promise<void>((resolve) => storage.close(resolve)),
+    ]).then(() => {});
     this.configuredPeers.stop(); // Stop only after the storage has recorded the peers under their host names.
     this.markClosed(this.failure?.code === 'NAME_IN_USE' ? `the node has stopped: ${this.failure.message}` : undefined);
   }
@@ -389,8 +394,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     });
   }
 
-  private makeEndpoint(): Endpoint {
-    const { info, settings, strategy, seed, memory, peers, storage, connections } = this.parts;
+  private makeEndpoint(log: Pick<NodeOptions, 'storage' | 'segments'>): Endpoint {
+    const { info, settings, strategy, seed, memory, peers, connections } = this.parts;
     return new Endpoint({
       name: info.name,
       cluster: this.parts.cluster,
@@ -399,7 +404,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       settings,
       simple: strategy.isSimple === true,
       memory,
-      ...(storage === undefined ? { segments: new MemorySegments() } : { storage: storage.openLog() }),
+      ...log,
       strategy,
       peers,
       fileHost: () => this.fileStore,

@@ -6,6 +6,7 @@ import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
 import { openNodeStorage } from '../../../src/node/storage/open-node-storage.js';
+import type { NodeStorageOptions, StorageHost } from '../../../src/node/storage/storage-host.js';
 import type { SyncMode } from '../../../src/node/sync-mode.js';
 import { NodeHarness, peer } from '../../core/node-harness.js';
 import { entryAt } from '../../support/messages.js';
@@ -52,7 +53,7 @@ export class StorageHarness {
   ) {
     this.now = now;
     const random = new Random(seed);
-    this.storage = openNodeStorage(disk, {
+    const options: NodeStorageOptions = {
       name: 'Ann',
       cluster,
       defaultName: 'Ann',
@@ -74,23 +75,21 @@ export class StorageHarness {
       onFull() {},
       onStall: (message) => void this.stalls.push(message),
       onDamage: (message) => void this.damage.push(message),
-    });
-    this.node = new NodeHarness({
-      name: 'Ann',
-      cluster,
-      epoch,
-      storage: this.storage.openLog(),
-      memory,
-      settings: { ...settings },
-    });
-    this.storage.attach({
+    };
+    this.storage = openNodeStorage(disk, options, () => {});
+    disk.run();
+    const host: StorageHost = {
       step: (act) => act(this.node.node),
       query: (read) => read(this.node.node),
       nameOf: ({ host, port }) => `${host}:${port}`,
       requestFlush() {},
       onSaved() {},
       onFailure: ({ code }) => void this.failures.push(code),
-    });
+    };
+    this.node = this.storage.attach(
+      host,
+      (storage) => new NodeHarness({ name: 'Ann', cluster, epoch, storage, memory, settings: { ...settings } }),
+    );
     this.save();
   }
 
@@ -112,7 +111,7 @@ export class StorageHarness {
   }
 
   close(): void {
-    void this.storage.close();
+    this.storage.close(() => {});
     this.disk.run();
   }
 

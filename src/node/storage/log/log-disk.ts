@@ -11,8 +11,6 @@ export type DiskCallback = (error: Error | null) => void;
 export interface LogDisk {
   /** Identifier that changes at each boot of the machine, when unsynced writes may have been lost. Empty if unknown. */
   readonly bootId: string;
-  /** Whether all data that is readable when the log opens is guaranteed to survive a power failure. */
-  readonly isSyncedAtOpen?: boolean;
   /** Set if the disk is in memory. With `instant`, the log reads synchronously, so its cache cannot affect a run. */
   readonly emulatedReads?: 'instant' | 'delayed' | undefined;
   readonly indexes: IndexFiles;

@@ -315,7 +315,7 @@ export class LogStore {
     const isDamaged = this.damage.at(-1)?.number === number;
     if (isDamaged || trailingBytes > 0 || dataLossReason !== undefined || !last.isGroupComplete)
       this.openGroup = undefined;
-    this.savedEnd = wasClosed || this.disk.isSyncedAtOpen === true ? state.position : syncedPosition;
+    this.savedEnd = wasClosed ? state.position : syncedPosition;
   }
 
   /**
@@ -471,7 +471,7 @@ export function openLogStore(disk: LogDisk, options: LogStoreOptions): LogStore 
   return new LogStore(disk, options, recoverLog(disk));
 }
 
-type SaveCallback = (error: PeersterError | undefined) => void;
+export type SaveCallback = (error: PeersterError | undefined) => void;
 
 interface Waiter {
   readonly onSaved: SaveCallback;
@@ -585,7 +585,7 @@ export interface Retention {
 }
 
 /** Returns whether retention ever deletes messages. */
-export function hasLimit({ bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY }: Retention): boolean {
+function hasLimit({ bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY }: Retention): boolean {
   return Number.isFinite(bytes) || Number.isFinite(age);
 }
 

@@ -38,7 +38,8 @@ export interface EmulatedControlHost {
   resolve(address: string): Peer;
   readonly names: readonly string[];
   state(index: number): NodeState;
-  shutDown(index: number): void;
+  /** Closes a node's storage and shuts the node down. */
+  stop(index: number): void;
   /** Returns a node's file store, or undefined if the node has not used files yet. */
   fileDisk(index: number): MemoryDisk | undefined;
   /** The nodes' log storage, or undefined if the network has no disks. */
@@ -145,7 +146,7 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
   }
 
   close(): void {
-    if (!this.closing.aborted) this.host.shutDown(this.index);
+    if (!this.closing.aborted) this.host.stop(this.index);
   }
 
   override notifyListeners(): boolean {

@@ -12,6 +12,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import { withBackpressure } from '../../../node/control/backpressure.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
+import { MemorySegments } from '../../../node/storage/log/memory-segments.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
 import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
@@ -53,6 +54,11 @@ const NODES_PER_YIELD = 64;
  * node.
  */
 const MAX_NODES_WITH_COUNTERS = 4_096;
+/**
+ * Largest network whose nodes keep their logs in indexed segments, as real nodes without a disk do. The nodes of a larger
+ * network share their entries as objects, which saves memory and does not change a run.
+ */
+const MAX_NODES_WITH_SEGMENTS = 16;
 
 /**
  * An engine that simulates a network deterministically in virtual time. Commands take effect synchronously, unless they
@@ -154,6 +160,12 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.shutDown(index);
   }
 
+  stop(index: number): void {
+    const { logDisks } = this;
+    if (logDisks !== undefined && this.state(index) === 'up') this.runStep(index, () => logDisks.close(index));
+    this.shutDown(index);
+  }
+
   shutDown(index: number): void {
     this.halt(index, ['up', 'paused'], 'down');
     this.reportChange(index, 'crashed');
@@ -164,11 +176,11 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async restart(index: number, requested: RestartMemory): Promise<void> {
-    // A node that exited because its disk failed has already lost its in-memory state. A member that has left its
+    // A node whose storage has failed or is closed must recover its state from the disk. A member that has left its
     // cluster needs a new epoch to return.
     const { drainReport, membership } = this.node(index);
     const hasLeft = drainReport !== undefined && membership !== undefined;
-    const memory = this.logDisks?.hasFailed(index) === true || hasLeft ? 'lost' : requested;
+    const memory = this.logDisks?.hasEnded(index) === true || hasLeft ? 'lost' : requested;
     if (memory === 'kept') this.checkCanKeepState(index);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
@@ -232,7 +244,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const { scenarioNode, settings, instance } = node;
     const { name } = scenarioNode;
     const strategy = resolveNodeStrategy(scenarioNode, this.options);
-    const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name, settings) : undefined;
     const isMonitored =
       this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS;
     const membership = resolveNodeMembership(scenarioNode, this.options);
@@ -241,7 +252,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       name,
       settings,
       strategy,
-      storage,
       cluster: this.options.cluster,
       membership,
       detectsStalls: isMonitored,
@@ -262,15 +272,21 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (isMonitored) node.counters ??= new PacketCounters();
     this.invariants?.allowHops(Math.max(settings.hopLimit, options.membership === undefined ? 0 : LIMITS.hops));
     node.program = this.stdioNodes?.create(index, options);
-    node.core = (node.program as Node | undefined) ?? new Node(options);
+    node.core = (node.program as Node | undefined) ?? this.createCore(index, options);
     // Files survive a restart only on a node with a disk, and must then be served before their first local use.
-    if (storage === undefined) node.fileDisk = undefined;
+    if (this.logDisks?.of(index) === undefined) node.fileDisk = undefined;
     else if (node.fileDisk !== undefined) void node.core.files;
     if (!options.simple && (settings.maxLogEntries < LIMITS.logEntries || settings.maxLogBytes < LIMITS.logBytes))
       node.core.log.evicted = [];
     while (node.program?.advanceTo(this.now).start() === false) yield { unit: 'nodes', count: index };
     this.flush(node);
-    this.logDisks?.attach(index);
+    this.logDisks?.flush(index);
+  }
+
+  private createCore(index: number, options: NodeOptions): Node {
+    if (this.logDisks !== undefined) return this.logDisks.start(index, options);
+    const isSmall = this.options.nodes.length <= MAX_NODES_WITH_SEGMENTS;
+    return new Node(isSmall ? { ...options, segments: new MemorySegments() } : options);
   }
 
   /**

@@ -1,21 +1,24 @@
-// Simulated disks for the message logs of emulated nodes. The nodes run the same storage code as real nodes.
+// Simulated disks for the message logs of emulated nodes. The nodes run the same storage code as real nodes, from
+// startup to shutdown. Opening and closing a log take no virtual time.
 //
 // A process crash keeps completed writes and may truncate writes in progress. A power failure may also lose or tear
 // writes that were not synced. Depending on its `DiskBehavior`, a disk can be slow, fill up, fail to sync or flip bits.
 // All randomness derives from the network's seed.
 
-import type { Node } from '../../../core/node.js';
+import { Node, type NodeOptions } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { memoryLimits } from '../../../core/protocol/memory-limits.js';
 import { Random } from '../../../core/protocol/random.js';
-import type { Settings } from '../../../core/protocol/settings.js';
-import type { OpenedLog } from '../../../core/rumors/log.js';
-import type { DiskCallback, LogDisk, LogFile } from '../../../node/storage/log/log-disk.js';
+import { VIRTUAL_EPOCH_MS } from '../../../core/protocol/virtual-epoch.js';
+import type { DiskCallback, LogDisk, LogFile, LogProgress } from '../../../node/storage/log/log-disk.js';
 import type { NodeStorage } from '../../../node/storage/node-storage.js';
 import { openNodeStorage } from '../../../node/storage/open-node-storage.js';
 import type { StorageClock } from '../../../node/storage/storage-clock.js';
+import type { NodeStorageOptions, StorageHost } from '../../../node/storage/storage-host.js';
+import type { SyncMode } from '../../../node/sync-mode.js';
 import type { DiskBehavior } from '../../scenario/disk-behavior.js';
+import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
 import { VirtualIndexFiles } from './virtual-index-files.js';
 
 interface LogDiskHost {
@@ -29,10 +32,18 @@ interface LogDiskHost {
   schedule(index: number, ms: number, act: () => void): void;
 }
 
+/** The disk of one node, and the storage flags with which the node starts. */
+export interface NodeDisk extends DiskBehavior {
+  /** Like `--retention-age`, in milliseconds. */
+  readonly retentionAge?: number | undefined;
+  readonly sync?: SyncMode;
+}
+
 /** The storage that one instance of a node has opened. */
 interface OpenStorage {
   readonly storage: NodeStorage;
-  hasFailed: boolean;
+  /** Whether the disk has failed or the node has closed the storage. */
+  hasEnded: boolean;
   /** The most recent log incarnation that has been persisted. */
   incarnation: string;
 }
@@ -55,7 +66,7 @@ export class LogDisks {
   private readonly starts = new Map<number, number>();
 
   constructor(
-    private readonly behaviorOf: (index: number) => DiskBehavior,
+    private readonly behaviorOf: (index: number) => NodeDisk,
     private readonly seed: number,
     private readonly host: LogDiskHost,
   ) {}
@@ -68,54 +79,74 @@ export class LogDisks {
     return this.open.get(index)?.incarnation;
   }
 
-  /** Returns whether the disk has failed since the node last started. If so, the node must shut down. */
-  hasFailed(index: number): boolean {
-    return this.open.get(index)?.hasFailed === true;
+  /** Returns whether a node's storage has failed or is closed. If so, the node cannot continue with its memory. */
+  hasEnded(index: number): boolean {
+    return this.open.get(index)?.hasEnded === true;
   }
 
-  /** Recovers a node's disk and opens its log. Call `attach` after the node has been created. */
-  start(index: number, name: string, settings: Settings): OpenedLog {
-    const start = (this.starts.get(index) ?? 0) + 1;
-    this.starts.set(index, start);
+  /** Recovers a node's disk, opens its log and creates the node. If the disk fails, the node stops in its next step. */
+  start(index: number, options: NodeOptions): Node {
+    this.starts.set(index, (this.starts.get(index) ?? 0) + 1);
+    const disk = this.recoverDisk(index, options.name);
+    const storage = openNodeStorage(disk, this.storageOptionsOf(index, options), (error) => {
+      if (error !== undefined) this.after(index, 0, () => {});
+    });
+    disk.completeOperations();
+    const open = { storage, hasEnded: false, incarnation: storage.incarnation };
+    this.open.set(index, open);
+    return storage.attach(
+      this.storageHostOf(index, open),
+      ({ log, restored }) => new Node({ ...options, storage: { log, restored: { ...restored, peers: [] } } }),
+    );
+  }
+
+  /** Closes a node's storage for a clean shutdown. Call this method within a step of the node. */
+  close(index: number): void {
+    const open = this.open.get(index);
+    if (open === undefined) return;
+    open.storage.close(() => {});
+    open.hasEnded = true;
+    this.diskOf(index)?.completeOperations();
+  }
+
+  private storageOptionsOf(index: number, { name, cluster, settings, toWall }: NodeOptions): NodeStorageOptions {
+    const start = this.starts.get(index);
     const random = new Random(this.seed).fork(`log of ${name}, start ${start}`);
-    const storage = openNodeStorage(this.recoverDisk(index, name), {
+    const { sync = 'always', retentionSize, retentionAge } = this.behaviorOf(index);
+    return {
       name,
       defaultName: name,
+      cluster,
       directory: formatAddress(this.host.peer(index)),
-      sync: 'always',
-      retention: { bytes: this.behaviorOf(index).retentionSize },
+      sync,
+      retention: { bytes: retentionSize, age: retentionAge },
       limits: memoryLimits(undefined, settings),
-      clock: this.clockOf(index),
+      clock: this.clockOf(index, toWall),
       random: () => random.next(),
       newIncarnation: () => `${this.seed}-${index}-${start}-${random.next()}`,
       startupPeers: new Set([NEIGHBOR]),
       peerOf: (address) => this.host.peer(Number(address.slice(address.lastIndexOf(':') + 1))),
       onPossibleDataLoss: () => {},
       onFull: () => {},
-    });
-    this.open.set(index, { storage, hasFailed: false, incarnation: storage.incarnation });
-    const { log, restored } = storage.openLog();
-    return { log, restored: { ...restored, peers: [] } };
+    };
   }
 
-  attach(index: number): void {
-    const open = this.open.get(index);
-    if (open === undefined) return;
-    open.storage.attach({
-      step: (act) => act(this.host.node(index)), // Storage callbacks already run within a step of the node.
+  private storageHostOf(index: number, open: OpenStorage): StorageHost {
+    return {
+      // Storage callbacks already run within a step of the node.
+      step: (act) => open.hasEnded || act(this.host.node(index)),
       query: (read) => read(this.host.node(index)),
       nameOf: () => NEIGHBOR,
       // A flush never has to be requested, because the simulator flushes after every step. Scheduling an extra step
       // here would make the run depend on whether a client reads the log.
       requestFlush: () => {},
       onSaved: () => void (open.incarnation = open.storage.incarnation),
-      onFailure: () => void (open.hasFailed = true),
-    });
-    open.storage.flush();
+      onFailure: () => void (open.hasEnded = true),
+    };
   }
 
   flush(index: number): void {
-    this.open.get(index)?.storage.flush();
+    if (!this.hasEnded(index)) this.of(index)?.flush();
   }
 
   /** Returns a node's disk, or undefined if the node has never opened a log. */
@@ -133,10 +164,10 @@ export class LogDisks {
     return disk;
   }
 
-  private clockOf(index: number): StorageClock {
+  private clockOf(index: number, toWall = (at: number) => VIRTUAL_EPOCH_MS + at): StorageClock {
     return {
-      toWall: identity,
-      fromWall: identity,
+      toWall,
+      fromWall: (wall) => roundToMicroseconds(wall - toWall(0)),
       now: () => this.host.now,
       after: (ms, act) => this.after(index, ms, act),
     };
@@ -151,11 +182,6 @@ export class LogDisks {
     });
     return () => void (isPending = false);
   }
-}
-
-/** Converts between clock time and wall time, which are identical because emulated logs store virtual time. */
-function identity(at: number): number {
-  return at;
 }
 
 /** Calls `act` after `ms` virtual milliseconds, unless the node has restarted and lost its state by then. */
@@ -175,13 +201,17 @@ const DISK_FULL_DURATION_MS = 10_000;
  * can fail, as specified by its `DiskBehavior`.
  */
 export class VirtualLogDisk implements LogDisk {
-  readonly isSyncedAtOpen = true;
+  progress: LogProgress | undefined;
   readonly indexes = new VirtualIndexFiles((act) => this.after(this.behavior.readLatency, act));
   private readonly files = new Map<string, VirtualFile>();
   private readonly pending = new Set<PendingWrite>();
+  /** The completions of the operations in progress, oldest first. */
+  private readonly operations = new Set<() => void>();
   private bootCount = 0;
   private createdFileCount = 0;
   private freeBytes: number;
+  /** The size of the reserve, and the part of it that has been released. It does not count toward the capacity. */
+  private reserved = { bytes: 0, releasedBytes: 0 };
   private isCleanupScheduled = false;
 
   constructor(
@@ -214,8 +244,27 @@ export class VirtualLogDisk implements LogDisk {
   }
 
   remove(name: string, onDone: DiskCallback): void {
+    this.freeBytes += this.files.get(name)?.size ?? 0;
     this.files.delete(name);
-    this.after(0, () => onDone(null));
+    this.completeAfter(0, () => onDone(null));
+  }
+
+  reserve(bytes: number, onDone: () => void): void {
+    const { reserved } = this;
+    const releasedBytes = bytes === 0 ? reserved.bytes : Math.max(0, reserved.releasedBytes - this.freeBytes);
+    this.freeBytes += releasedBytes - reserved.releasedBytes;
+    this.reserved = { bytes: Math.max(bytes, reserved.bytes), releasedBytes };
+    onDone();
+  }
+
+  recordProgress(progress: LogProgress, onDone: () => void): void {
+    this.progress = progress;
+    onDone();
+  }
+
+  /** Completes all writes, syncs and deletions now, including those that their callbacks start. */
+  completeOperations(): void {
+    for (const complete of this.operations) complete();
   }
 
   commit(name: string, onDone: DiskCallback): void {
@@ -237,7 +286,7 @@ export class VirtualLogDisk implements LogDisk {
   write(file: VirtualFile, at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     const write = { file, at, bytes };
     this.pending.add(write);
-    this.after(0, () => {
+    this.completeAfter(0, () => {
       this.pending.delete(write);
       onDone(
         this.perform(write)
@@ -261,18 +310,17 @@ export class VirtualLogDisk implements LogDisk {
 
   /**
    * Applies the effects of a crash before the node restarts: truncates pending writes, deletes temporary files, and
-   * possibly simulates a power failure. The remaining data is then synced. A real node syncs its log before it serves
-   * calls, whereas an emulated node serves calls at the instant of its restart.
+   * possibly simulates a power failure.
    */
   recover(): void {
     const { random, behavior } = this;
     for (const { file, at, bytes } of this.pending)
       this.perform({ file, at, bytes: bytes.subarray(0, random.below(bytes.length + 1)) });
     this.pending.clear();
+    this.operations.clear();
     this.freeSpace();
     for (const [name, { isCommitted }] of this.files) if (!isCommitted) this.files.delete(name);
     if (behavior.powerLoss > 0 && random.chance(behavior.powerLoss)) this.losePower();
-    for (const file of this.files.values()) file.syncAll();
   }
 
   /** Copies the files on the disk. The node may be running. */
@@ -291,6 +339,7 @@ export class VirtualLogDisk implements LogDisk {
   replace(backup: DiskBackup): void {
     this.files.clear();
     this.indexes.files.clear();
+    this.progress = undefined;
     this.pending.clear();
     for (const [name, bytes] of backup) {
       const file = this.create(name) as VirtualFile;
@@ -312,6 +361,7 @@ export class VirtualLogDisk implements LogDisk {
 
   private freeSpace(): void {
     this.freeBytes = this.behavior.capacity;
+    this.reserved.releasedBytes = 0;
     this.isCleanupScheduled = false;
   }
 
@@ -340,7 +390,15 @@ export class VirtualLogDisk implements LogDisk {
 
   private afterSyncLatency(act: () => void): void {
     const { min, max } = this.behavior.syncLatency;
-    this.after(min === max ? min : min + this.random.below(max - min + 1), act);
+    this.completeAfter(min === max ? min : min + this.random.below(max - min + 1), act);
+  }
+
+  private completeAfter(ms: number, act: () => void): void {
+    const complete = (): void => {
+      if (this.operations.delete(complete)) act();
+    };
+    this.operations.add(complete);
+    this.after(ms, complete);
   }
 }
 

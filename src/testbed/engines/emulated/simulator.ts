@@ -38,7 +38,6 @@ import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counte
 import { PathLayer } from '../../../wire/path-layer.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
-import type { DiskBehavior } from '../../scenario/disk-behavior.js';
 import { DROP, type LinkBehavior, roundToMicroseconds } from '../../scenario/links/link-rule.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
@@ -48,7 +47,7 @@ import { TimeQueue } from '../time-queue.js';
 import { emulateEncryption } from './emulated-cipher.js';
 import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
-import { LogDisks } from './log-disks.js';
+import { LogDisks, type NodeDisk } from './log-disks.js';
 import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './node-table.js';
 import { DeferredInputs, EmulatedNodeTable, encodeDatagram, NO_WAKE_TIME } from './node-table.js';
 import type { StdioNodeSupport } from './stdio-manager.js';
@@ -76,8 +75,8 @@ const COSTS = { sentDatagram: 1 / 16, deliveredByte: 1 / 1_024, peer: 1 / 256 };
 /** Options for the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
 export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport> {
   /** Returns the behavior of one node's disk, which overrides `storage`. The disk reads it for every operation. */
-  readonly diskBehaviorOf?: (node: number) => DiskBehavior;
-  /** Returns the time by which a node's wall clock is ahead when the node starts, in milliseconds. */
+  readonly diskBehaviorOf?: (node: number) => NodeDisk;
+  /** Returns the time by which a node's wall clock is currently ahead, in milliseconds. */
   readonly clockOffsetOf?: (node: number) => number;
 }
 
@@ -374,7 +373,7 @@ export abstract class Simulator implements Outbox {
       const node = this.nodes.at(index);
       if (node.state !== 'up') (node.deferred ??= new DeferredInputs()).completions.push(completion);
       else this.runStep(index, completion);
-      if (node.state === 'up' && this.logDisks?.hasFailed(index) === true) this.shutDown(index);
+      if (node.state === 'up' && this.logDisks?.hasEnded(index) === true) this.shutDown(index);
     });
   }
 
