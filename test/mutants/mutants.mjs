@@ -138,7 +138,7 @@ export const MUTANTS = [
   },
   {
     name: 'only-copy-is-deleted-from-disk',
-    file: 'src/node/storage/log/log-store.ts',
+    file: 'src/node/storage/log/retention.ts',
     find: 'if (store.getFirstKeptPosition() < next.position) break;',
     replace: '',
     testFile: 'test/node/storage/backlog.test.ts',

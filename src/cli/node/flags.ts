@@ -18,7 +18,7 @@ import {
   validateClusterName,
   validateStrategySettings,
 } from '../../node/option-checks.js';
-import type { Retention } from '../../node/storage/log/log-store.js';
+import type { Retention } from '../../node/storage/log/retention.js';
 import { SYNC_MODES, type SyncMode } from '../../node/sync-mode.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';

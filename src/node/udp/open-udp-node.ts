@@ -32,7 +32,7 @@ import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkDataVersion } from '../storage/data-version.js';
-import type { Retention } from '../storage/log/log-store.js';
+import type { Retention } from '../storage/log/retention.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { NodeStorageOptions } from '../storage/storage-host.js';
 import { checkSyncMode, type SyncMode } from '../sync-mode.js';

@@ -7,9 +7,10 @@ import { routeRumor } from '../../../core/protocol/packet.js';
 import { syncDirectory } from '../blobs/open-file.js';
 import { logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
-import { LogStore, type Retention } from './log-store.js';
+import { LogStore } from './log-store.js';
 import { type DamagedRange, LogState, type LogVisitor, readLog, SHUTDOWN_STATE_KEY } from './read-log.js';
 import { type StoredEntry, summarizeStored } from './records.js';
+import type { Retention } from './retention.js';
 
 interface CompactionOptions {
   readonly retention: Retention;

@@ -1,0 +1,178 @@
+// Decides when a log on a disk starts a new segment, and deletes its oldest segments.
+
+import type { Catalog } from './catalog.js';
+import type { StoredSegment } from './index-file.js';
+import type { IndexWriter } from './index-writer.js';
+import type { LogDisk } from './log-disk.js';
+import type { LogContents, SegmentInfo } from './read-log.js';
+import { segmentName } from './segment.js';
+
+/**
+ * Limits on how much of the log is kept on disk. Whole segments are deleted, oldest first. By default, nothing is
+ * deleted.
+ */
+export interface Retention {
+  /** Maximum size of the log, in bytes. */
+  readonly bytes?: number | undefined;
+  /** Minimum time to keep a message, in milliseconds. The message is deleted with its segment some time after that. */
+  readonly age?: number | undefined;
+}
+
+/** Returns whether retention ever deletes messages. */
+export function hasLimit({ bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY }: Retention): boolean {
+  return Number.isFinite(bytes) || Number.isFinite(age);
+}
+
+/** Size of a segment that the reserved disk space can always complete. */
+export const SMALL_SEGMENT_BYTES = 131_072;
+/** Default size at which a new segment is started. */
+const DEFAULT_SEGMENT_BYTES = 33_554_432;
+/**
+ * Minimum ratio of a finished segment's size to the size of the snapshot at its start. This bounds the space that
+ * snapshots take.
+ */
+const MIN_SEGMENT_TO_SNAPSHOT_RATIO = 8;
+/** Number of segments into which a retention limit is divided, so that data is deleted in small increments. */
+const MIN_RETAINED_SEGMENTS = 8;
+
+/** The part of `LogStore` that retention uses. */
+interface SegmentOwner {
+  readonly catalog: Catalog<StoredSegment>;
+  readonly indexWriter: IndexWriter;
+  getFirstKeptPosition(): number;
+  onRemoved(segment: StoredSegment): void;
+}
+
+/** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
+export class SegmentList {
+  /** The newest segment that is on disk, and the file offset at which its saved records end. */
+  lastSaved: Pick<SegmentInfo, 'number' | 'end'>;
+  /** Total size of all segments except the newest. */
+  finishedBytes: number;
+  private readonly segments: SegmentInfo[];
+  /**
+   * Segment files to delete, oldest first. The order matters because recovery treats a gap between segments as
+   * corruption.
+   */
+  private readonly removable: string[] = [];
+  private isRemoving = false;
+  /**
+   * Whether the log directory has been synced since the node started. The sync makes any segment deletions from before
+   * the restart durable.
+   */
+  private isDirectorySynced = false;
+  private onClosed: (() => void) | undefined;
+  /**
+   * Size limit that lets an age limit free a full disk. A segment can be deleted only after all of its records are
+   * written, so it must fit into the space of the segments before it, or into the reserved space.
+   */
+  private completableBytes = Number.POSITIVE_INFINITY;
+
+  constructor(
+    private readonly disk: LogDisk,
+    private readonly retention: Retention,
+    { segments, last }: LogContents,
+  ) {
+    this.lastSaved = { number: last?.number ?? 0, end: last?.at ?? 0 };
+    this.segments = [...segments];
+    this.finishedBytes = segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
+    this.updateCompletableBytes();
+  }
+
+  get nextNumber(): number {
+    return (this.segments.at(-1)?.number ?? 0) + 1;
+  }
+
+  /** Registers a new segment, and records `previousBytes` as the final size of the preceding segment. */
+  add(segment: Omit<SegmentInfo, 'bytes' | 'end'>, previousBytes: number): void {
+    const previous = this.segments.pop();
+    if (previous !== undefined) {
+      this.segments.push({ ...previous, bytes: previousBytes, end: previousBytes });
+      this.finishedBytes += previousBytes;
+    }
+    this.segments.push({ ...segment, bytes: 0, end: 0 });
+  }
+
+  /** Returns whether the newest segment has reached its size limit, or has messages and has reached its age limit. */
+  isFull(bytes: number, snapshotBytes: number, endPosition: number, now: () => number): boolean {
+    const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
+    const limit = Math.max(
+      // A larger segment retains more origins, which enlarge the next snapshot. The retention size ends that cycle.
+      Math.min(MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes, Math.max(maxBytes, 2 * snapshotBytes)),
+      Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS, this.completableBytes),
+    );
+    if (bytes >= limit) return true;
+    const { position, at } = this.segments.at(-1) as SegmentInfo;
+    return age !== undefined && position < endPosition && now() - at >= age / MIN_RETAINED_SEGMENTS;
+  }
+
+  /**
+   * Deletes the segments that exceed the retention limits.
+   *
+   * @param newestBytes Size of the newest segment.
+   * @returns Whether the oldest segment remains only because the start of the next segment is not saved yet.
+   */
+  removeOld(newestBytes: number, now: number, store: SegmentOwner): boolean {
+    const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
+    let isWaiting = false;
+    for (let next = this.segments[1]; next !== undefined; next = this.segments[1]) {
+      const lastAt = Math.min(next.at, store.catalog.segments[0]?.lastAt ?? next.at);
+      if (this.finishedBytes + newestBytes <= bytes && now - lastAt <= age) break;
+      isWaiting = next.number > this.lastSaved.number;
+      if (isWaiting) break;
+      if (store.getFirstKeptPosition() < next.position) break;
+      const oldest = this.segments.shift() as SegmentInfo;
+      this.finishedBytes -= oldest.bytes;
+      this.removable.push(segmentName(oldest.number));
+      const removed = store.catalog.shift();
+      store.indexWriter.remove(removed);
+      store.onRemoved(removed);
+    }
+    this.updateCompletableBytes();
+    this.removeNext();
+    return isWaiting && !this.isRemoving;
+  }
+
+  private updateCompletableBytes(): void {
+    if (this.retention.age === undefined) return;
+    const saved = this.segments.reduce(
+      (sum, { number, bytes }) => sum + (number < this.lastSaved.number ? bytes : 0),
+      0,
+    );
+    this.completableBytes = Math.max(SMALL_SEGMENT_BYTES, saved / 2);
+  }
+
+  /** Calls `onClosed` when pending deletions have finished or failed. Another process can then open the log safely. */
+  close(onClosed: () => void): void {
+    this.onClosed = onClosed;
+    if (!this.isRemoving) onClosed();
+  }
+
+  /**
+   * Deletes the next expired segment. A failed deletion is retried later.
+   *
+   * The directory is synced before the first deletion, because a killed process may have deleted older segments without
+   * syncing. A power failure could bring such a segment back while a newer one stays deleted, and recovery would treat
+   * the gap as corruption.
+   */
+  private removeNext(): void {
+    const [name] = this.removable;
+    if (name === undefined || this.isRemoving) return;
+    this.isRemoving = true;
+    if (this.isDirectorySynced)
+      this.disk.remove(name, (error) => this.onOperationDone(error, () => this.removable.shift()));
+    else
+      this.disk.commit(segmentName(this.lastSaved.number), (error) =>
+        this.onOperationDone(error, () => (this.isDirectorySynced = true)),
+      );
+  }
+
+  private onOperationDone(error: Error | null, act: () => void): void {
+    this.isRemoving = false;
+    if (error === null) {
+      act();
+      this.removeNext();
+    }
+    if (!this.isRemoving) this.onClosed?.();
+  }
+}
