@@ -95,9 +95,15 @@ export class ClusterMode implements Mode {
 
   /** Describes the epoch of the node's last message before the restart. Only the first call can return an epoch. */
   private takePreviousEpoch(): PreviousEpoch | undefined {
-    const origin = this.previousOrigin === undefined ? undefined : this.parts.rumors.find(this.previousOrigin);
+    const { previousOrigin: name, parts } = this;
     this.previousOrigin = undefined;
-    if (origin === undefined || origin.name === this.origin) return undefined;
+    if (name === undefined || name === this.origin) return undefined;
+    const origin = parts.rumors.find(name);
+    if (origin === undefined) {
+      // The epoch has expired at this node, but other members may retain it.
+      const ended = parts.rumors.describeTombstone(name);
+      return ended && { epoch: epochOf(name), lastId: ended.nextId - 1, publishedAt: ended.publishedAt ?? 0 };
+    }
     const lastId = Math.max(origin.nextMessageId, origin.firstRetainedId) - 1;
     const publishedAt = this.publishedAtOf(origin) ?? this.previousPublishedAt;
     return lastId === 0 ? undefined : { epoch: epochOf(origin.name), lastId, publishedAt };
