@@ -562,6 +562,11 @@ export class Node {
     return this.broadcast.backlog.firstPosition;
   }
 
+  /** Like `backlogPosition`, but also if no neighbor is reachable. */
+  get firstUnsentPosition(): number {
+    return this.broadcast.backlog.firstUnsentPosition;
+  }
+
   /** Counter that changes whenever the replica counts or a watched backlog may have changed. */
   get replicationVersion(): number {
     return this.broadcast.progressTracker?.version ?? 0;

@@ -118,7 +118,13 @@ function describeMessages(entries: readonly LogEntry[]): Map<string, RestoredMes
     const { kind, origin, id, publishedAt } = summarize(entry);
     const { firstSender, lastId } = messages.get(origin) ?? { firstSender: entry.receivedFrom, lastId: 0 };
     if (kind === 'rumor' && id > lastId)
-      messages.set(origin, { lastId: id, firstSender, lastSender: entry.receivedFrom, publishedAt });
+      messages.set(origin, {
+        lastId: id,
+        logEnd: Number.POSITIVE_INFINITY,
+        firstSender,
+        lastSender: entry.receivedFrom,
+        publishedAt,
+      });
   }
   return messages;
 }

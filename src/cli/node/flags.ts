@@ -146,7 +146,7 @@ const OPTION_GROUPS = {
       .default('always'),
     new Option(
       '--retention-size <size>',
-      'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
+      'size of the log to keep on disk, for example 500MB or 10GiB; the log exceeds it by up to one segment (default: no limit)',
     ),
     new Option(
       '--retention-age <duration>',

@@ -69,10 +69,7 @@ const COMPACT: Subcommand = {
   description:
     "Rewrites a node's log without obsolete records. Stop the node first. The old log is deleted only after the new log is complete.",
   options: [
-    [
-      '--retention-size <size>',
-      'delete the oldest messages until the log fits in this size, for example 500MB or 10GiB',
-    ],
+    ['--retention-size <size>', 'delete the oldest segments that are beyond this size, for example 500MB or 10GiB'],
     ['--retention-age <duration>', 'delete messages older than this, for example 12h or 30d'],
     ['--skip-damaged', 'replace damaged records with placeholders, and keep the original files'],
   ],

@@ -8,7 +8,7 @@
 // backlog. A log without a disk is then *pinned* above its limits. Publishers wait, and `blocks` bounds the growth.
 //
 // Without such a neighbor, publishing never waits and retention applies as usual. Waiting would stop a lone or
-// partitioned node for as long as it stays alone.
+// partitioned node for as long as it stays alone. After a restart, `NodeStorage` first gives the neighbors time to answer.
 
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -56,10 +56,12 @@ export class Backlog {
   /** The log position from which the disk must keep all entries, or Infinity if retention may delete any entry. */
   get firstPosition(): number {
     const { progress } = this;
-    return progress
-      .originsIn('own')
-      .filter((own) => progress.hasRecipient(own))
-      .reduce((first, own) => Math.min(first, own.positionFrom(progress.replicatedEnd(own))), Number.POSITIVE_INFINITY);
+    return this.findFirstPosition(progress.originsIn('own').filter((own) => progress.hasRecipient(own)));
+  }
+
+  /** The log position of the first message of the backlog even if no neighbor can receive it now, or Infinity. */
+  get firstUnsentPosition(): number {
+    return this.findFirstPosition(this.progress.originsIn('own'));
   }
 
   onPublished(run: RumorRun): void {
@@ -107,6 +109,10 @@ export class Backlog {
     if (rumors.log.usage < maxUsage || !this.isPinned) return false;
     context.outbox.onLimit?.('pinnedLog');
     return true;
+  }
+
+  private findFirstPosition(origins: readonly Origin[]): number {
+    return Math.min(...origins.map((own) => own.positionFrom(this.progress.replicatedEnd(own))));
   }
 
   private get isPinned(): boolean {

@@ -409,6 +409,8 @@ export interface RestoredOrigin {
 /** The state of one origin's messages, restored from the segment summaries. */
 export interface RestoredMessages {
   readonly lastId: number;
+  /** A log position that follows all of the messages. */
+  readonly logEnd: number;
   /** The peers that delivered the first and the last message. */
   readonly firstSender: Peer | undefined;
   readonly lastSender: Peer | undefined;

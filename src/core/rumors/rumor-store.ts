@@ -456,7 +456,7 @@ export class RumorStore {
         this.openTombstones().add(name, {
           nextId,
           publishedAt,
-          logEnd: messages.has(name) ? this.log.next : 0,
+          logEnd: messages.get(name)?.logEnd ?? 0,
         });
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }

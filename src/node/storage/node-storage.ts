@@ -26,6 +26,7 @@ import type { LogDisk, LogProgress } from './log/log-disk.js';
 import type { LogStore, SaveCallback } from './log/log-store.js';
 import { type MetadataRecord, summarizeStored, withAcceptance } from './log/records.js';
 import type { PeerStore } from './peer-store.js';
+import { RetentionReporter } from './retention-report.js';
 import type { StorageClock } from './storage-clock.js';
 import type { NodeStorageOptions, StorageHost } from './storage-host.js';
 
@@ -40,6 +41,12 @@ const PEERS_INTERVAL_MS = 10_000;
  * undetected.
  */
 const PROGRESS_INTERVAL_MS = 100;
+
+/**
+ * Time after a start for which retention spares the node's restored messages that no neighbor is known to have. It
+ * covers a few attempts to reach a neighbor.
+ */
+const RESTART_GRACE_MS = 30_000;
 
 /** Time after which a pending write counts as a stall of the disk. */
 const STALL_TIMEOUT_MS = 5_000;
@@ -77,6 +84,10 @@ export class NodeStorage implements DurableLog, StorageControl {
   private savedProgress: LogProgress;
   /** The high-water mark that was last written to the progress marker. */
   private recordedProgress: LogProgress | undefined;
+  /** The end of the log when it was opened. */
+  private readonly restoredEnd: number;
+  /** Monotonic time at which `RESTART_GRACE_MS` ends. */
+  private graceEndsAt = Number.POSITIVE_INFINITY;
   private hasRenewed: boolean;
   private isOpen = false;
   private failure: PeersterError | undefined;
@@ -101,9 +112,12 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.isNewIncarnation) for (const { key, value } of this.createIncarnation()) store.setMetadata(key, value);
     this.hasRenewed = this.isNewIncarnation;
     store.onFull = () => this.onDiskFull();
+    const reporter = new RetentionReporter(options);
+    store.onDeleting = (deletion) => reporter.report(deletion, this.findFirstUnsentPosition() < deletion.to);
+    store.getFirstKeptPosition = () => this.findFirstKeptPosition();
     this.storedResponses = new StoredResponses(store.metadata, options.retention.bytes);
     segments.onFailure = (error) => this.fail(error);
-    this.announcedEnd = store.end;
+    this.announcedEnd = this.restoredEnd = store.end;
     this.nextOwnId = Math.max(store.nextIds.get(name) ?? 1, restored?.nextOwnId ?? 1);
     this.lastOwnOrigin = restored?.lastOwnOrigin ?? name;
     this.savedProgress = this.progress;
@@ -180,9 +194,9 @@ export class NodeStorage implements DurableLog, StorageControl {
     const node = createNode({ log: this, restored });
     this.host = host;
     this.segments.damage.attach(host);
-    this.store.getFirstKeptPosition = () => host.query((node) => node.backlogPosition);
+    this.graceEndsAt = this.options.clock.now() + RESTART_GRACE_MS;
     this.peersTimer.start();
-    this.maintenanceTimer.start();
+    this.maintenanceTimer.start(0);
     if (this.failure !== undefined) host.onFailure(this.failure);
     return node;
   }
@@ -284,6 +298,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();
+    this.store.recordAges();
     this.flush();
     this.syncTimer.dispose();
     this.maintenanceTimer.dispose();
@@ -295,6 +310,17 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   private get progress(): LogProgress {
     return { end: this.store.end, nextOwnId: this.nextOwnId };
+  }
+
+  /** Returns the position from which retention must keep all entries. Only the node can tell which ones it may delete. */
+  private findFirstKeptPosition(): number {
+    if (this.host === undefined) return 0;
+    const unsent = this.options.clock.now() < this.graceEndsAt ? this.findFirstUnsentPosition() : this.restoredEnd;
+    return unsent < this.restoredEnd ? unsent : this.host.query((node) => node.backlogPosition);
+  }
+
+  private findFirstUnsentPosition(): number {
+    return this.host?.query((node) => node.firstUnsentPosition) ?? 0;
   }
 
   private maintain(): void {
@@ -457,9 +483,9 @@ class Timer {
     return this.stop !== undefined || this.isDisposed;
   }
 
-  start(): void {
+  start(ms = this.ms): void {
     if (this.isDisposed) return;
-    this.stop ??= this.clock.after(this.ms, () => {
+    this.stop ??= this.clock.after(ms, () => {
       this.stop = undefined;
       this.callback();
     });

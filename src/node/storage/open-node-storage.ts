@@ -1,6 +1,7 @@
 // Restores a node's state from its on-disk log at startup, from the metadata and the summaries of the segments.
 
 import type { Peer } from '../../core/protocol/context.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { IdRange } from '../../core/protocol/packet.js';
 import { type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
@@ -30,6 +31,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions, onOp
   const { dataLossReason } = store;
   if (dataLossReason !== undefined) options.onPossibleDataLoss(dataLossReason);
   const { progress } = disk;
+  const lastOwnOrigin = recoverLastOwnOrigin(store, name);
   const lostOwnIds = recordLostIds(store, { from: store.nextIdOf(name), to: progress?.nextOwnId ?? 1 });
   const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
   const segments = new DiskSegments(disk, store, options);
@@ -54,12 +56,25 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions, onOp
     horizon: peerStore.horizon,
     members: peerStore.members,
     nextOwnId: progress?.nextOwnId,
-    lastOwnOrigin: store.metadata.get(LAST_OWN_ORIGIN_KEY),
+    lastOwnOrigin,
     lostOwnIds,
     mayHaveLostData: dataLossReason !== undefined,
   });
   storage.open(onOpened);
   return storage;
+}
+
+/**
+ * Returns the origin of the node's last message in a cluster. The metadata is part of the record of that origin's first
+ * message, so it is outdated if that record is damaged and no snapshot has followed.
+ */
+function recoverLastOwnOrigin(store: LogStore, name: string): string | undefined {
+  const published = store.catalog.newest?.extents.findLast(
+    ({ origin, firstSender, lastSender }) =>
+      origin !== name && nodeNameOf(origin) === name && (firstSender ?? lastSender) === undefined,
+  );
+  if (published !== undefined) store.setMetadata(LAST_OWN_ORIGIN_KEY, published.origin);
+  return store.metadata.get(LAST_OWN_ORIGIN_KEY);
 }
 
 /** Adds a range, which may be empty, to the lost IDs of earlier runs, and returns all of them. */
@@ -80,6 +95,7 @@ function openStore(disk: LogDisk, options: NodeStorageOptions): LogStore {
     return openLogStore(disk, {
       ...options,
       now: () => clock.toWall(clock.now()),
+      monotonic: () => clock.now(),
       after: (ms, act) => clock.after(ms, act),
     });
   } catch (error) {
@@ -138,7 +154,14 @@ function describeMessages({ catalog }: LogStore, peerOf: (address: string) => Pe
       if (messages.has(origin)) continue;
       const all = catalog.listExtents(origin, 0, Number.POSITIVE_INFINITY);
       const { lastId, lastSender, publishedAt } = all.reduce((a, b) => (b.lastId >= a.lastId ? b : a));
-      messages.set(origin, { lastId, firstSender: toPeer(firstSender), lastSender: toPeer(lastSender), publishedAt });
+      const logEnd = all.at(-1)?.segment.end ?? 0;
+      messages.set(origin, {
+        lastId,
+        logEnd,
+        firstSender: toPeer(firstSender),
+        lastSender: toPeer(lastSender),
+        publishedAt,
+      });
     }
   return messages;
 }

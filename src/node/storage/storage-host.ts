@@ -52,6 +52,8 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly onDamage?: (message: string) => void;
   /** Called with a human-readable message when the disk stalls, and with undefined when the write has completed. */
   readonly onStall?: (message: string | undefined) => void;
+  /** Called with a human-readable message when retention deletes messages. */
+  readonly onRetention?: (level: 'info' | 'warn', message: string) => void;
   /** Called with an error when the disk becomes full, and with undefined when space is available again. */
   readonly onFull: (error: PeersterError | undefined) => void;
 }

@@ -366,6 +366,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
             directory,
           },
         ),
+      onRetention: (level, message) => report(level, message, { directory }),
       // The end of a disk problem has the same level as its start, so that every log that shows one shows both.
       onDamage: (message) => report('warn', message, { directory }),
       onStall: (message) => report('warn', message ?? 'the disk is responding again', { directory }),

@@ -31,7 +31,7 @@ export const DISK_FIELDS = {
   },
   retentionSize: {
     unit: 'size',
-    description: 'Maximum size of the log on disk, like the --retention-size flag of a node. Default: unlimited.',
+    description: 'Size of the log to keep on disk, like the --retention-size flag of a node. Default: unlimited.',
     default: Number.POSITIVE_INFINITY,
   },
 } as const satisfies FieldDefinitions;

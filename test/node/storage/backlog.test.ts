@@ -5,6 +5,8 @@ import { peer, vector } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
+const LIMIT_AND_SEGMENT_BYTES = 60_000 + 9_000;
+
 test.each([
   { where: 'in the log', settings: {} },
   { where: 'evicted from the log', settings: { maxLogEntries: 10 } },
@@ -19,7 +21,7 @@ test.each([
   expect(harness.storage.bytes).toBeGreaterThan(200_000);
   harness.node.receive(peer(1), vector('Ann', 201));
   publish();
-  expect(harness.storage.bytes).toBeLessThanOrEqual(60_000);
+  expect(harness.storage.bytes).toBeLessThanOrEqual(LIMIT_AND_SEGMENT_BYTES);
 });
 
 test('retention keeps the own messages of an earlier epoch until a reachable neighbor has them', () => {
@@ -40,5 +42,20 @@ test('retention keeps the own messages of an earlier epoch until a reachable nei
   expect(harness.storage.bytes).toBeGreaterThan(100_000);
   publish(101, earlier.node.node.origin, 2);
   expect(node.backlogCount).toBe(0);
-  expect(harness.storage.bytes).toBeLessThanOrEqual(60_000);
+  expect(harness.storage.bytes).toBeLessThanOrEqual(LIMIT_AND_SEGMENT_BYTES);
+});
+
+test('retention spares unsent messages for 30 s after a restart, and then reports their deletion', () => {
+  const disk = new TestLogDisk();
+  const earlier = new StorageHarness(disk, { seed: 1, cluster: 'test', epoch: 'a'.repeat(16) });
+  for (let count = 0; count < 40; count++) earlier.node.publish('x'.repeat(1_000));
+  earlier.close();
+  const harness = new StorageHarness(disk, { seed: 2, cluster: 'test', retentionBytes: 20_000 });
+  harness.now = 29_999;
+  harness.runTimers();
+  expect([harness.messages.size, harness.deletions]).toEqual([40, []]);
+  harness.now = 30_000;
+  harness.runTimers();
+  expect(harness.deletions[0]).toMatch(/^warn: retention deleted .* offsets 1 to .*-size; .* no reachable neighbor/);
+  expect(harness.deletions.at(-1)).toMatch(new RegExp(`^info: .* to ${40 - harness.messages.size} `));
 });

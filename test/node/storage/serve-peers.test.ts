@@ -76,5 +76,6 @@ test('the log stays near its retention size when every message has a request ID'
     if (count % 10 === 0) ann.save();
     largest = Math.max(largest, ann.storage.bytes);
   }
-  expect(largest).toBeLessThan(65_000);
+  // The log may exceed its limit by one segment, and by the unsaved start of the next segment.
+  expect(largest).toBeLessThan(60_000 + 15_000 + 10_000);
 });

@@ -32,6 +32,8 @@ export class StorageHarness {
   readonly damage: string[] = [];
   /** The arguments of the calls to `onStall`. */
   readonly stalls: (string | undefined)[] = [];
+  /** The levels and messages that the storage has reported through `onRetention`. */
+  readonly deletions: string[] = [];
   /** The time of the storage, in milliseconds. Timers fire regardless of it. */
   now: number;
   readonly node: NodeHarness;
@@ -73,6 +75,7 @@ export class StorageHarness {
       newIncarnation: () => `incarnation ${random.next()}`,
       onPossibleDataLoss() {},
       onFull() {},
+      onRetention: (level, message) => void this.deletions.push(`${level}: ${message}`),
       onStall: (message) => void this.stalls.push(message),
       onDamage: (message) => void this.damage.push(message),
     };

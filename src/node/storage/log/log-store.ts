@@ -46,14 +46,17 @@ import {
   writeFrame,
   writeUint32,
 } from './records.js';
-import { hasLimit, type Retention, SegmentList, SMALL_SEGMENT_BYTES } from './retention.js';
+import { type Deletion, hasLimit, type Retention, SegmentList, SMALL_SEGMENT_BYTES } from './retention.js';
 import { FILE_HEADER_BYTES, segmentName, writeFileHeader } from './segment.js';
+import { CORRECTIONS_KEY, type Instant, SegmentAges } from './segment-ages.js';
 
 export interface LogStoreOptions {
   readonly sync: SyncMode;
   readonly retention: Retention;
   /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   readonly now: () => number;
+  /** Returns the monotonic time, in milliseconds. Defaults to `now`. */
+  readonly monotonic?: () => number;
   /**
    * Returns a random 32-bit unsigned integer for salting the log's checksums. The salt prevents an attacker from
    * crafting message text that recovery would mistake for a log record.
@@ -90,6 +93,7 @@ export class LogStore {
   onFull: () => void = () => {};
   /** The summaries of the retained segments, which include the buffered messages. */
   readonly catalog = new Catalog<StoredSegment>();
+  readonly ages: SegmentAges;
   readonly indexWriter: IndexWriter;
   /** The damage that recovery has found. The reader of the log takes it over. */
   readonly damage: DamagedRange[];
@@ -97,6 +101,8 @@ export class LogStore {
   readonly firstIds: ReadonlyMap<string, number>;
   /** Called after retention has removed a segment from the catalog. */
   onRemoved: (segment: StoredSegment) => void = () => {};
+  /** Called before retention deletes a segment. */
+  onDeleting: (deletion: Deletion) => void = () => {};
   /** Returns the position from which retention must keep all messages, because no neighbor has some of them. */
   getFirstKeptPosition: () => number = () => Number.POSITIVE_INFINITY;
   /**
@@ -138,6 +144,7 @@ export class LogStore {
     for (const summary of contents.summaries) this.catalog.push(summary);
     if (this.catalog.newest !== undefined) this.indexWriter.begin(this.catalog.newest);
     this.segments = new SegmentList(disk, options.retention, contents);
+    this.ages = new SegmentAges(this.catalog.segments, this.metadata.get(CORRECTIONS_KEY), this.instant);
     this.dataLossReason = contents.dataLossReason;
     // The node cannot start before it has saved a new incarnation.
     if (this.dataLossReason !== undefined) disk.reserve?.(0, () => {});
@@ -208,6 +215,11 @@ export class LogStore {
     this.state.setNextId(origin, FORGOTTEN_ID);
   }
 
+  /** Whether the store is full for lack of disk space, as opposed to file descriptors. */
+  get isOutOfSpace(): boolean {
+    return this.full !== undefined && isDiskFullError(this.full.cause);
+  }
+
   /** Number of bytes that are buffered or are being written. */
   get unsavedBytes(): number {
     return this.groups.reduce((sum, { size }) => sum + size, 0);
@@ -258,6 +270,7 @@ export class LogStore {
     this.checkPresent();
     // Finish the newest segment if it is old, because retention deletes only finished segments.
     if (this.isClosing || this.nextGroup() === undefined) return onDone();
+    this.recordAges();
     const needsReserve = this.removeOld() && this.full !== undefined;
     const retry = (): void => {
       if (!this.isClosing) this.flush(true);
@@ -265,6 +278,11 @@ export class LogStore {
     };
     if (this.disk.reserve === undefined) retry();
     else this.disk.reserve(needsReserve ? 0 : 2 * (SMALL_SEGMENT_BYTES + this.snapshotBytes), retry);
+  }
+
+  /** Stores the ages of the segments for the next run, if their timestamps disagree with the wall clock. */
+  recordAges(): void {
+    this.setMetadata(CORRECTIONS_KEY, this.ages.encodeCorrections(this.instant));
   }
 
   /** Syncs all written data. Needed only in the sync mode `interval`. */
@@ -350,7 +368,12 @@ export class LogStore {
   }
 
   private removeOld(): boolean {
-    return this.segments.removeOld(this.groups.at(-1)?.end ?? 0, this.options.now(), this);
+    return this.segments.removeOld(this.instant.monotonic, this);
+  }
+
+  private get instant(): Instant {
+    const { now, monotonic = now } = this.options;
+    return { wall: now(), monotonic: monotonic() };
   }
 
   /** Starts a new segment with a snapshot of the current state. */

@@ -1,4 +1,7 @@
 // Decides when a log on a disk starts a new segment, and deletes its oldest segments.
+//
+// As in Kafka, a segment is deleted only if all of it is beyond a limit: its newest entry exceeds the age limit, or the
+// later segments alone reach the size limit. On a full disk, it is enough that the whole log exceeds the size limit.
 
 import type { Catalog } from './catalog.js';
 import type { StoredSegment } from './index-file.js';
@@ -6,16 +9,26 @@ import type { IndexWriter } from './index-writer.js';
 import type { LogDisk } from './log-disk.js';
 import type { LogContents, SegmentInfo } from './read-log.js';
 import { segmentName } from './segment.js';
+import type { SegmentAges } from './segment-ages.js';
 
 /**
  * Limits on how much of the log is kept on disk. Whole segments are deleted, oldest first. By default, nothing is
  * deleted.
  */
 export interface Retention {
-  /** Maximum size of the log, in bytes. */
+  /** Size of the log to keep, in bytes. The log exceeds it by up to one segment. */
   readonly bytes?: number | undefined;
   /** Minimum time to keep a message, in milliseconds. The message is deleted with its segment some time after that. */
   readonly age?: number | undefined;
+}
+
+export type DeletionReason = 'age' | 'size' | 'full disk';
+
+/** The positions of the entries that retention has deleted. `to` is exclusive. */
+export interface Deletion {
+  readonly from: number;
+  readonly to: number;
+  readonly reason: DeletionReason;
 }
 
 /** Returns whether retention ever deletes messages. */
@@ -39,7 +52,12 @@ const MIN_RETAINED_SEGMENTS = 8;
 interface SegmentOwner {
   readonly catalog: Catalog<StoredSegment>;
   readonly indexWriter: IndexWriter;
+  readonly ages: SegmentAges;
+  readonly bytes: number;
+  readonly unsavedBytes: number;
+  readonly isOutOfSpace: boolean;
   getFirstKeptPosition(): number;
+  onDeleting(deletion: Deletion): void;
   onRemoved(segment: StoredSegment): void;
 }
 
@@ -98,30 +116,32 @@ export class SegmentList {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
     const limit = Math.max(
       // A larger segment retains more origins, which enlarge the next snapshot. The retention size ends that cycle.
-      Math.min(MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes, Math.max(maxBytes, 2 * snapshotBytes)),
+      Math.min(MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes, Math.max(maxBytes / 4, 2 * snapshotBytes)),
       Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS, this.completableBytes),
     );
     if (bytes >= limit) return true;
     const { position, at } = this.segments.at(-1) as SegmentInfo;
-    return age !== undefined && position < endPosition && now() - at >= age / MIN_RETAINED_SEGMENTS;
+    // The wall clock may have been set back.
+    return age !== undefined && position < endPosition && Math.abs(now() - at) >= age / MIN_RETAINED_SEGMENTS;
   }
 
   /**
    * Deletes the segments that exceed the retention limits.
    *
-   * @param newestBytes Size of the newest segment.
+   * @param now The monotonic time, in milliseconds.
    * @returns Whether the oldest segment remains only because the start of the next segment is not saved yet.
    */
-  removeOld(newestBytes: number, now: number, store: SegmentOwner): boolean {
-    const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
+  removeOld(now: number, store: SegmentOwner): boolean {
+    store.ages.update(now);
     let isWaiting = false;
     for (let next = this.segments[1]; next !== undefined; next = this.segments[1]) {
-      const lastAt = Math.min(next.at, store.catalog.segments[0]?.lastAt ?? next.at);
-      if (this.finishedBytes + newestBytes <= bytes && now - lastAt <= age) break;
+      const reason = this.findReasonToDelete(now, store);
+      if (reason === undefined) break;
       isWaiting = next.number > this.lastSaved.number;
       if (isWaiting) break;
       if (store.getFirstKeptPosition() < next.position) break;
       const oldest = this.segments.shift() as SegmentInfo;
+      store.onDeleting({ from: oldest.position, to: next.position, reason });
       this.finishedBytes -= oldest.bytes;
       this.removable.push(segmentName(oldest.number));
       const removed = store.catalog.shift();
@@ -131,6 +151,17 @@ export class SegmentList {
     this.updateCompletableBytes();
     this.removeNext();
     return isWaiting && !this.isRemoving;
+  }
+
+  /** Returns the limit that the oldest segment exceeds, if any. */
+  private findReasonToDelete(now: number, store: SegmentOwner): DeletionReason | undefined {
+    const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
+    if (store.ages.ageOf(store.catalog.segments[0] as StoredSegment, now) > age) return 'age';
+    if (store.bytes <= bytes) return undefined;
+    // A crash would lose the unsaved records, so they cannot take the place of saved ones.
+    if (store.bytes - store.unsavedBytes - (this.segments[0] as SegmentInfo).bytes >= bytes) return 'size';
+    // A deletion in progress may free enough space.
+    return store.isOutOfSpace && this.removable.length === 0 ? 'full disk' : undefined;
   }
 
   private updateCompletableBytes(): void {

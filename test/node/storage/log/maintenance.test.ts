@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { openLogDirectory } from '../../../../src/node/storage/log/directory-disk.js';
 import type { LogStore } from '../../../../src/node/storage/log/log-store.js';
-import type { Retention } from '../../../../src/node/storage/log/retention.js';
+import type { DeletionReason, Retention } from '../../../../src/node/storage/log/retention.js';
 import { listSegments, segmentName } from '../../../../src/node/storage/log/segment.js';
 import { newDirectory } from '../../../support/test-directory.js';
 import { message, openLog, range } from './test-log.js';
@@ -16,13 +16,17 @@ const AGE_LIMIT = { age: 80_000 };
 /** A log that is maintained once per virtual second. */
 class MaintainedLog {
   readonly store: LogStore;
+  readonly reasons: DeletionReason[] = [];
+  private uptime = 0;
 
   constructor(
     readonly disk: TestLogDisk,
     retention: Retention,
-    private now = 0,
+    /** The wall clock. */
+    public now = 0,
   ) {
-    this.store = openLog(disk, { retention, now: () => this.now }).store;
+    this.store = openLog(disk, { retention, now: () => this.now, monotonic: () => this.uptime }).store;
+    this.store.onDeleting = ({ reason }) => void this.reasons.push(reason);
     this.wait(1);
   }
 
@@ -39,6 +43,7 @@ class MaintainedLog {
     for (const end = this.now + seconds * 1_000; this.now < end; this.now += 1_000) {
       this.store.maintain(() => {});
       this.disk.run();
+      this.uptime += 1_000;
     }
   }
 }
@@ -76,6 +81,60 @@ describe('retention', () => {
     expect(listSegments(log.disk)).not.toContain(1);
     expect([log.store.full, log.store.savedEnd]).toEqual([undefined, log.store.end]);
   });
+});
+
+describe('a size limit that is added later', () => {
+  function restartWithLimit(): MaintainedLog {
+    const before = new MaintainedLog(new TestLogDisk(), {});
+    before.append(120);
+    return new MaintainedLog(before.disk.afterKill(), { bytes: 800_000 });
+  }
+
+  test('keeps a large segment until the later segments reach the limit', () => {
+    const log = restartWithLimit();
+    log.append(95);
+    log.wait(2);
+    expect(log.reasons).toEqual([]);
+    log.append(5);
+    expect(log.reasons).toEqual(['size']);
+  });
+
+  test('deletes a large segment early if the disk is full', () => {
+    const log = restartWithLimit();
+    log.disk.freeBytes = 0;
+    log.append(5);
+    log.wait(3);
+    expect([log.reasons, log.store.savedEnd]).toEqual([['full disk'], 125]);
+  });
+});
+
+describe.each([40, -40])('an age limit with a clock that is %i days off', (days) => {
+  const [TODAY, errorMs] = [1.8e12, days * 86_400_000];
+
+  test.each(['keeps running', 'restarts'])('deletes messages on time if the clock is set and the node %s', (action) => {
+    let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY + errorMs);
+    log.append(3);
+    log.wait(5);
+    log.now -= errorMs;
+    log.wait(5);
+    if (action === 'restarts') log = new MaintainedLog(log.disk.afterKill(), AGE_LIMIT, log.now + 29_000);
+    else log.wait(30);
+    log.wait(38);
+    expect(listSegments(log.disk)).toContain(1);
+    log.wait(5);
+    expect(listSegments(log.disk)).not.toContain(1);
+  });
+});
+
+test('an age limit deletes messages from the future, even if no run lasts as long as the limit', () => {
+  let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, 1e12);
+  log.append(3);
+  const areKept = [0, 30_000, 60_000, 90_000].map((now) => {
+    log = new MaintainedLog(log.disk.afterKill(), AGE_LIMIT, now);
+    log.wait(2);
+    return listSegments(log.disk).includes(1);
+  });
+  expect(areKept).toEqual([true, true, true, false]);
 });
 
 describe.each(['EMFILE', 'ENFILE'])('a log that runs into %s', (code) => {
