@@ -6,7 +6,8 @@
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import type { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
-import { type DiskBehavior, RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
+import type { NodeDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
+import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
 import type { NamedStrategy, ScenarioNode } from '../../../src/testbed/scenario/scenario-node.js';
 
@@ -48,12 +49,27 @@ const FEATURES = {
 } as const;
 
 /**
- * The probability of each kind of load. Each has its own random stream, so it leaves the rest of a configuration as is.
+ * The probability of each kind of load or disturbance. Each has its own random stream, so it leaves the rest of a
+ * configuration as is.
  */
-const LOADS = { 'slow processors': 0.25, 'private bursts': 0.25, downloads: 0.25, 'replica counts': 0.3 } as const;
+const LOADS = {
+  'slow processors': 0.25,
+  'private bursts': 0.25,
+  downloads: 0.25,
+  'replica counts': 0.3,
+  'clock steps': 0.3,
+} as const;
 
-export type Feature = keyof typeof FEATURES | keyof typeof LOADS;
-export const FEATURE_NAMES = keysOf({ ...FEATURES, ...LOADS });
+/** The probability of each feature that requires disks. Like the loads, each has its own random stream. */
+const STORAGE_FEATURES = {
+  'age limits': 0.4,
+  'changing limits': 0.3,
+  'long downtime': 0.5,
+  'sync interval': 0.2,
+} as const;
+
+export type Feature = keyof typeof FEATURES | keyof typeof LOADS | keyof typeof STORAGE_FEATURES;
+export const FEATURE_NAMES = keysOf({ ...FEATURES, ...LOADS, ...STORAGE_FEATURES });
 
 /** The `originExpiry` setting of the runs in which origins expire. */
 const SHORT_EXPIRY_MS = 30_000;
@@ -68,11 +84,11 @@ const SMALL_CACHE = { maxLogEntries: 8, maxLogBytes: 10_000 };
 /** The configuration of one node and its machine. */
 export interface Machine {
   readonly node: ScenarioNode;
-  /** The simulation changes the sync latency to stall the disk. */
-  readonly disk: { -readonly [Field in keyof DiskBehavior]: DiskBehavior[Field] };
-  readonly clockOffsetMs: number;
+  /** The simulation changes the sync latency to stall the disk, and the retention limits at a restart. */
+  readonly disk: { -readonly [Field in keyof NodeDisk]: NodeDisk[Field] };
+  clockOffsetMs: number;
   /** Whether the node fetches all history and never deletes any. */
-  readonly keepsAll: boolean;
+  keepsAll: boolean;
 }
 
 /** The features that a seed has drawn, and the source of the parameters that depend on them. */
@@ -89,6 +105,8 @@ export class Features {
       if (random.chance(probability) && (required === undefined || this.has(required))) this.drawn.add(name);
     }
     for (const name of keysOf(LOADS)) if (random.fork(name).chance(LOADS[name])) this.drawn.add(name);
+    for (const name of keysOf(STORAGE_FEATURES))
+      if (this.has('disks') && random.fork(name).chance(STORAGE_FEATURES[name])) this.drawn.add(name);
     this.settings = settings({
       ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
       ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
@@ -109,7 +127,7 @@ export class Features {
       ? { maxLogEntries: 4 + random.below(30) }
       : { maxLogBytes: 10_000 + random.below(30_000) };
     const declines = this.has('declined history') && random.chance(0.4);
-    const maxOffset = this.has('origin expiry') ? MAX_OFFSET_WITH_EXPIRY_MS : MAX_OFFSET_MS;
+    const retentionAge = this.drawAgeLimit();
     return {
       node: {
         name: `n${index}`,
@@ -123,12 +141,36 @@ export class Features {
         ...RELIABLE_DISK,
         syncLatency: { min: 1, max: this.has('slow disks') ? drawFrom(random, [10, 300]) : 10 },
         readLatency: this.has('slow reads') ? drawFrom(random, [1, 10, 100]) : 0,
-        powerLoss: 0.5,
-        ...(isSmall && { retentionSize: 4_000 + random.below(16_000) }),
+        // The sync mode `interval` promises durability only for a crash of the process.
+        ...(this.has('sync interval') ? { sync: 'interval' } : { powerLoss: 0.5 }),
+        retentionAge,
+        ...(isSmall && { retentionSize: this.drawSizeLimit() }),
       },
-      clockOffsetMs: this.has('clock offsets') ? random.below(2 * maxOffset) - maxOffset : 0,
-      keepsAll: !isSmall && !declines,
+      clockOffsetMs: this.has('clock offsets') ? this.drawClockOffset() : 0,
+      keepsAll: !isSmall && !declines && retentionAge === undefined,
     };
+  }
+
+  /** Adds, changes or removes the retention limits of a machine. */
+  redrawLimits(machine: Machine): void {
+    machine.disk.retentionSize = this.random.chance(0.7) ? this.drawSizeLimit() : Number.POSITIVE_INFINITY;
+    machine.disk.retentionAge = this.drawAgeLimit();
+    machine.keepsAll = false;
+  }
+
+  drawClockOffset(): number {
+    const maxOffset = this.has('origin expiry') ? MAX_OFFSET_WITH_EXPIRY_MS : MAX_OFFSET_MS;
+    return this.random.below(2 * maxOffset) - maxOffset;
+  }
+
+  private drawSizeLimit(): number {
+    return 4_000 + this.random.below(16_000);
+  }
+
+  private drawAgeLimit(): number | undefined {
+    return this.has('age limits') && this.random.chance(0.6)
+      ? drawFrom(this.random, [3_000, 10_000, 40_000])
+      : undefined;
   }
 
   /** Returns the size of the next message, in bytes. */

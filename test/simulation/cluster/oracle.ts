@@ -25,6 +25,7 @@ import { LogClient } from './log-client.js';
 import { labelOf, listStoredLabels } from './payloads.js';
 import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
 import { formatTime, type Report } from './report.js';
+import type { RetentionChecker } from './retention.js';
 
 /** Time that an origin must have left before it expires for gaps to be owed for its deleted messages, in milliseconds. */
 const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
@@ -92,6 +93,7 @@ export class Oracle {
     private readonly network: EmulatedEngine,
     private readonly features: Features,
     private readonly reachability: Reachability,
+    private readonly retention: RetentionChecker,
     private readonly report: Report,
   ) {}
 
@@ -110,12 +112,14 @@ export class Oracle {
         mayDecline: settings.joinHistory < this.features.settings.joinHistory,
         entries: entries.map((entry) => ({ ...entry })),
         live,
-        evictedCount: 0,
+        evictedCount: live.oldest,
         visibleCount: 0,
       };
       this.allLogs.push(this.logOf(node));
     }
-    const log = Object.assign(this.logOf(node), { live, evictedCount: live.oldest });
+    // A crash can undo a deletion. `poll` examines what the node has deleted while it was starting.
+    const evictedCount = Math.min(this.logOf(node).evictedCount, live.oldest);
+    const log = Object.assign(this.logOf(node), { live, evictedCount });
     if (live.next > log.entries.length) this.report.fail('history', `${name} restored entries that it never had`);
     const lost = log.entries.splice(live.next);
     if (live.next < log.visibleCount || (entries === undefined && lost.some(isAcknowledgedOwn)))
@@ -290,8 +294,11 @@ export class Oracle {
   }
 
   /** Examines an entry that retention has deleted. `checkOnlyCopies` decides later whether a neighbor has missed it. */
-  private onEvicted(node: number, { message, isOwn }: Entry): void {
-    if (message === undefined || !isOwn || message.receivedAt.size > 1) return;
+  private onEvicted(node: number, { message, isOwn, at }: Entry): void {
+    const isOnlyCopy = message !== undefined && isOwn && message.receivedAt.size === 1;
+    const isSkipped = isOnlyCopy && this.allLogs.some((log) => log.node !== node && hasPassed(log, message));
+    this.retention.onDeleted(node, at, isOnlyCopy && !isSkipped);
+    if (!isOnlyCopy) return;
     this.evictions.push({ message, publisher: node, at: this.network.now });
   }
 

@@ -8,6 +8,7 @@ export type Property =
   | 'history'
   | 'reading'
   | 'replacement'
+  | 'retention'
   | 'private messages'
   | 'download'
   | 'replicas'
@@ -30,6 +31,9 @@ export const EVENT_KINDS = [
   'full disk',
   'damage',
   'aging',
+  'clock step',
+  'downtime',
+  'new limits',
   'join',
   'stop',
   'pause',

@@ -22,6 +22,7 @@ import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
 import { formatTime, Report } from './report.js';
+import { RetentionChecker } from './retention.js';
 import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
@@ -55,6 +56,7 @@ class Swarm {
   private readonly faults: ActiveFaults;
   private readonly network: EmulatedEngine;
   private readonly reachability: Reachability;
+  private readonly retention: RetentionChecker;
   private readonly oracle: Oracle;
   private readonly workloads: Workloads;
   private readonly report = new Report(() => this.network.now);
@@ -96,7 +98,8 @@ class Swarm {
       clockOffsetOf: (node) => this.machineOf(node).clockOffsetMs + this.agedMs,
     });
     this.reachability = new Reachability(this.network, features);
-    this.oracle = new Oracle(this.network, features, this.reachability, this.report);
+    this.retention = new RetentionChecker(this.network, this.machines, this.report);
+    this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.report);
     this.workloads = new Workloads(this.network, random.fork('workloads'), this.reachability, this.oracle, this.report);
     this.observeNetwork();
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
@@ -117,6 +120,7 @@ class Swarm {
     await this.heal();
     await this.checkConvergence();
     if (features.has('replacement of every member')) await this.replaceEveryMember();
+    if (features.has('age limits')) await this.checkAgeLimits();
     this.oracle.finish();
     if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
       report.fail(
@@ -146,6 +150,8 @@ class Swarm {
       [(node) => this.oracle.readFromBeginning(node), 1, 'disks'],
       [(node) => this.damage(node), 3, 'damaged records'],
       [(node) => this.fillDisk(node), 1, 'full disks'],
+      [(node) => this.takeDown(node), 2, 'long downtime'],
+      [() => this.stepClock(), 2, 'clock steps'],
     ];
     return actions
       .filter(([, , feature]) => feature === undefined || this.features.has(feature))
@@ -174,9 +180,11 @@ class Swarm {
     network.observe({
       wants: (kind) => kind === 'member' || kind === 'join-refused',
       onEvent: (_at, node, event) => this.onEvent(node, event),
+      onNodeChange: (_at, node, change) => this.retention.onNodeChange(node, change),
       onLinkChange: () => this.reachability.update(),
     });
-    if (!this.features.has('encryption')) return;
+    // An observer makes the packets pass through the codec, as they do on a socket.
+    if (!this.features.has('encryption')) return network.observeDatagrams({});
     this.encryptedBytes = network.sent.bytes;
     network.observeDatagrams({
       sent: (_at, from, _to, datagram) => {
@@ -197,11 +205,12 @@ class Swarm {
 
   private onCreated(node: number): void {
     const { disk, clockOffsetMs, node: scenarioNode } = this.machineOf(node);
-    const { retentionSize, syncLatency, readLatency } = disk;
+    const { retentionSize, retentionAge, syncLatency, readLatency } = disk;
     const details = {
       ...scenarioNode.settings,
       ...(this.features.has('disks') && {
         retentionSize: String(retentionSize),
+        retentionAge,
         maxSyncMs: syncLatency.max,
         readLatency,
       }),
@@ -212,6 +221,7 @@ class Swarm {
   }
 
   private onStarted(node: number, entries: readonly Entry[] | undefined): void {
+    this.retention.onStarted(node, entries === undefined);
     this.oracle.onStarted(node, entries);
     this.reachability.onStarted(node);
     this.reachability.update();
@@ -292,6 +302,16 @@ class Swarm {
     reachability.onFault();
   }
 
+  /** Keeps a node down for longer than its age limit. Afterward, a new node may fetch the history from it. */
+  private async takeDown(node: number): Promise<void> {
+    const ms = (this.machineOf(node).disk.retentionAge ?? 0) + 2_000;
+    await this.crash(node);
+    this.report.note('downtime', `n${node} stays down for ${formatTime(ms)}`);
+    await this.wait(ms);
+    await this.restart(node, 'restart');
+    if (this.features.has('joins') && this.random.chance(0.5)) await this.join(node);
+  }
+
   private async pause(node: number): Promise<void> {
     this.report.note('pause', `n${node} is paused`);
     await this.network.pause(node);
@@ -325,9 +345,16 @@ class Swarm {
     const backup = kind === 'restored backup' ? this.backups.get(node) : undefined;
     this.report.note(kind, `n${node} restarts${kind === 'restart' ? '' : ` with a ${kind}`}`);
     if (kind !== 'restart') disk?.replace(backup?.disk ?? new Map());
+    if (this.features.has('changing limits') && this.random.chance(0.5)) this.changeLimits(node);
     await this.network.restart(node, 'lost');
     this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : (backup?.entries ?? []));
     this.reachability.onFault();
+  }
+
+  private changeLimits(node: number): void {
+    this.features.redrawLimits(this.machineOf(node));
+    const { retentionSize, retentionAge = Number.POSITIVE_INFINITY } = this.machineOf(node).disk;
+    this.report.note('new limits', `n${node} now retains ${retentionSize} bytes for ${formatTime(retentionAge)}`);
   }
 
   private backUp(node: number): void {
@@ -350,6 +377,7 @@ class Swarm {
   private fillDisk(node: number): void {
     this.report.note('full disk', `the disk of n${node} fills up`);
     this.diskOf(node).fill();
+    this.retention.onDiskFilled(node);
   }
 
   /** Damages one record of a node, and sometimes also the copies of the other nodes. */
@@ -371,6 +399,16 @@ class Swarm {
     const weeks = 2 + this.random.below(4);
     this.report.note('aging', `${weeks} weeks pass`);
     this.oracle.agedMs = this.agedMs += weeks * WEEK_MS;
+    for (const node of this.machines.keys()) this.retention.onClockStep(node, weeks * WEEK_MS);
+  }
+
+  /** Sets the wall clock of one machine forward or back. Its node may be down. */
+  private stepClock(): void {
+    const node = this.random.below(this.machines.length);
+    const ms = this.features.drawClockOffset() - this.machineOf(node).clockOffsetMs;
+    this.report.note('clock step', `the clock of n${node} steps by ${formatTime(ms)}`);
+    this.machineOf(node).clockOffsetMs += ms;
+    this.retention.onClockStep(node, ms);
   }
 
   private async join(neighbor: number): Promise<void> {
@@ -439,6 +477,12 @@ class Swarm {
     for (const node of this.reachability.active) oracle.readFromBeginning(node);
     await this.waitUntil(() => oracle.listUnread().length === 0, 500);
     for (const problem of oracle.listUnread()) report.fail('reading', problem);
+  }
+
+  private async checkAgeLimits(): Promise<void> {
+    const listOverdue = this.retention.awaitExpiry(this.reachability.active);
+    await this.waitUntil(() => listOverdue().length === 0, 2_000);
+    for (const node of listOverdue()) this.report.fail('retention', `n${node} keeps entries beyond its age limit`);
   }
 
   /** Replaces each member with an empty one as soon as the previous replacement is ready, as a rolling update does. */
