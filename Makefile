@@ -13,7 +13,7 @@ MAKEFLAGS += --no-print-directory
 .NOTPARALLEL:
 .DELETE_ON_ERROR:
 
-# The tests use a fixed seed. `make verify` draws a random one.
+# The tests use a fixed seed. `make verify` draws a random one for the SEEDED_CHECKS.
 ifndef PEERSTER_DEFAULT_SEED
 test test-%: export PEERSTER_DEFAULT_SEED := 1
 endif
@@ -91,8 +91,10 @@ ifeq ($(CHECK),)
 	$(call reject-args,ARGS requires CHECK=name. Run "make verify" to list the names)
 	@echo 'Long-running checks. Run one with: make verify CHECK=name [ARGS="..."]'
 	@$(call list-tasks,verify)
-else
+else ifeq ($(filter $(CHECK),$(SEEDED_CHECKS)),)
 	$(call require-one-of,CHECK,$(CHECKS))
+	@PEERSTER_DEFAULT_SEED=1 $(MAKE) verify-$(CHECK)
+else
 	@export PEERSTER_DEFAULT_SEED=$${PEERSTER_DEFAULT_SEED:-$$(node -p 'String(crypto.randomInt(1, 1e9))')}; \
 		$(if $(filter --seed --seed=%,$(ARGS)),,echo "Default seed: PEERSTER_DEFAULT_SEED=$$PEERSTER_DEFAULT_SEED";) \
 		$(MAKE) verify-$(CHECK)

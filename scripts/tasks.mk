@@ -2,6 +2,9 @@
 # below, which give the approximate duration on two cores. .github/workflows/nightly.yml runs every `verify-` target.
 
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
+# The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
+SEEDED_CHECKS := extended simulation membership engines determinism fuzz crash-recovery soak exactly-once sweep-resume \
+	checker-accuracy false-positives
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)

@@ -1,4 +1,4 @@
-# Runs each long-running check in its own job, with a random seed. The list of checks comes from `make verify`, so a new
+# Runs each long-running check in its own job. The list of checks comes from `make verify`, so a new
 # check is scheduled automatically.
 name: Nightly
 

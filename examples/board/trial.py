@@ -5,7 +5,8 @@ repeatedly kills the service, and kills, suspends and restarts the nodes.
 
     python examples/board/trial.py 600  # Runs for 600 seconds.
 
-It exits with status 1 if a delivery is missing or duplicated, or if the service fails.
+It exits with status 1 if a delivery is missing or duplicated, or if the service fails. PEERSTER_DEFAULT_SEED sets the
+seed of the faults, which is 1 by default.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from pathlib import Path
 from peerster import Node
 
 NODE_COUNT = 5
-SEED = 7
+SEED = int(os.environ.get("PEERSTER_DEFAULT_SEED") or 1)
 CATCH_UP_SECONDS = 60
 """Maximum time that the nodes and the service may take to catch up after the last fault."""
 

@@ -10,7 +10,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
+import { FIRST_SEED, requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 import { readGoNodeVariants } from './go-node-variants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -102,7 +102,7 @@ async function findFalsePositives(variant, run) {
     'run',
     file,
     '--seed',
-    String(run),
+    String(FIRST_SEED + run),
     '--json',
     ...programs,
     ...node,

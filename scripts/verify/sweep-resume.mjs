@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { FIRST_SEED, requirePositiveInteger } from '../lib/arguments.mjs';
 import { run, runOrThrow } from '../lib/run.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
@@ -19,7 +19,15 @@ const { values } = parseArgs({
 });
 for (const [flag, value] of Object.entries(values)) requirePositiveInteger(`--${flag}`, value);
 const shards = Number(values.shards);
-const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', values.runs];
+const SWEEP = [
+  'network',
+  'sweep',
+  'examples/networks/bursts.yaml',
+  '--runs',
+  values.runs,
+  '--seed',
+  String(FIRST_SEED),
+];
 
 const directory = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
 try {
