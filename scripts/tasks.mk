@@ -76,7 +76,7 @@ verify-fuzz:
 verify-crash-recovery:
 	@node scripts/verify/crash-recovery.mjs $(ARGS)
 
-## Kills the nodes of a real cluster and wipes their disks, and checks delivery, memory use and disk use.
+## Kills the nodes of a real cluster and wipes their disks, and checks delivery, retention, memory use and disk use.
 ## Duration: 30 minutes
 ## ARGS: [--minutes=30] [--seed=N]
 verify-soak:

@@ -1,4 +1,4 @@
-// Runs five real nodes in a cluster while they are killed and their disks are wiped. See test/soak/soak.ts.
+// Runs six real nodes with unequal retention while they are killed and their disks are wiped. See test/soak/soak.ts.
 //
 //   node scripts/verify/soak.mjs [--minutes=30] [--seed=N]
 import { fileURLToPath } from 'node:url';

@@ -10,7 +10,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ClientError, Status } from 'nice-grpc-common';
 import { type Connection, connect } from '../../clients/typescript/src/connect.js';
 import { GapReason, type NodeMessage } from '../../src/gen/peerster/v1/node.js';
-import type { CheckedMessage, HistoryChecker, WatchEvent, WatchHistory } from '../support/history-checker.js';
+import type {
+  CheckedGap,
+  CheckedMessage,
+  HistoryChecker,
+  WatchEvent,
+  WatchHistory,
+} from '../support/history-checker.js';
 
 /**
  * Runs inside each node. It reports the memory use, and ends the node with the test. The second garbage collection waits
@@ -20,8 +26,19 @@ const PROBE = `data:text/javascript,
   process.on('message', () => { gc(); gc(); process.send(process.memoryUsage()); });
   process.on('disconnect', () => process.exit(1));`;
 
+/** Number of times that a listing may start. Retention can overtake a listing while the node is catching up. */
+const MAX_LIST_ATTEMPTS = 100;
+
+/** A message or a gap, with its offset in a node's log and the time at which it was logged, in Unix milliseconds. */
+type LogEntry = WatchEvent & { readonly offset: number; readonly receivedAt: number };
+
+export interface SoakRetention {
+  readonly bytes?: number;
+  readonly ageMs?: number;
+}
+
 export interface SoakHistory extends WatchHistory {
-  readonly events: WatchEvent[];
+  readonly events: LogEntry[];
   isPartial: boolean;
   /** Time at which the watcher began to read the log, from `performance.now`. */
   readonly startedAt: number;
@@ -32,8 +49,8 @@ export interface SoakHost {
   /** The directory that contains the copy of `dist`, the data directories and the nodes' diagnostics. */
   readonly directory: string;
   readonly checker: HistoryChecker;
-  /** Returns the IDs in a gap that another node is known to offer. */
-  listOfferedIds(message: NodeMessage): readonly number[];
+  /** Returns the IDs in a node's gap that one of its neighbors is known to offer. */
+  listOfferedIds(node: SoakNode, gap: CheckedGap): readonly number[];
   onMessage(node: SoakNode, message: CheckedMessage): void;
 }
 
@@ -51,6 +68,7 @@ export class SoakNode {
 
   constructor(
     readonly name: string,
+    readonly retention: SoakRetention,
     private readonly flags: readonly string[],
     private readonly host: SoakHost,
     private readonly mayDecline = false,
@@ -78,6 +96,9 @@ export class SoakNode {
     const stderr = openSync(logPath, 'a');
     const program = ['--expose-gc', '--import', PROBE, join(directory, 'dist/peerster.cjs'), 'node'];
     const flags = [`-name=${this.name}`, `-data=${this.dataDirectory}`, '-UIPort=0', '-output=none', '-ready'];
+    const { bytes, ageMs } = this.retention;
+    if (bytes !== undefined) flags.push(`-retention-size=${bytes}B`);
+    if (ageMs !== undefined) flags.push(`-retention-age=${ageMs}ms`);
     const child = spawn(process.execPath, [...program, ...flags, ...this.flags], {
       cwd: directory,
       stdio: ['ignore', 'pipe', stderr, 'ipc'],
@@ -131,6 +152,26 @@ export class SoakNode {
     }
   }
 
+  /** Returns the whole log of a running node, and whether retention has deleted older entries. */
+  async list(attempt = 1): Promise<{ readonly entries: readonly LogEntry[]; readonly isTruncated: boolean }> {
+    const connection = this.run?.connection as Connection;
+    const entries: LogEntry[] = [];
+    let isTruncated = false;
+    let pageToken = '';
+    try {
+      do {
+        const page = await connection.node.listMessages({ pageSize: 1_000, pageToken });
+        entries.push(...page.messages.map(toLogEntry));
+        isTruncated ||= page.truncated === true;
+        pageToken = page.nextPageToken;
+      } while (pageToken !== '');
+    } catch (error) {
+      if (isOvertaken(error) && attempt < MAX_LIST_ATTEMPTS) return this.list(attempt + 1);
+      throw error;
+    }
+    return { entries, isTruncated };
+  }
+
   /** Returns the memory use of a running node after a full garbage collection. */
   async measureMemory(): Promise<NodeJS.MemoryUsage> {
     const child = this.run?.child as ChildProcess;
@@ -141,9 +182,20 @@ export class SoakNode {
   /** Returns the total size of the files in the data directory, in bytes. */
   measureDisk(): number {
     if (!this.isReady) return 0;
+    return this.measureFiles(/./).reduce((sum, size) => sum + size, 0);
+  }
+
+  /** Returns the size of each segment of the log in bytes, oldest first. */
+  measureSegments(): readonly number[] {
+    return this.measureFiles(/\.segment$/);
+  }
+
+  private measureFiles(pattern: RegExp): readonly number[] {
     return readdirSync(this.dataDirectory, { recursive: true, encoding: 'utf8' })
+      .filter((name) => pattern.test(name))
+      .toSorted()
       .map((name) => statSync(join(this.dataDirectory, name), { throwIfNoEntry: false }))
-      .reduce((sum, stats) => sum + (stats?.isFile() ? stats.size : 0), 0);
+      .flatMap((stats) => (stats?.isFile() ? [stats.size] : []));
   }
 
   private startHistory(): void {
@@ -162,30 +214,39 @@ export class SoakNode {
         const start = { resumeToken: this.resumeToken, fromBeginning: true };
         for await (const { event, resumeToken } of connection.node.watchRumors(start)) {
           if (event?.$case === 'subscribed' && event.value.logReset) failures.add(`${this.name} reset its log`);
-          if (event?.$case === 'batch') for (const message of event.value.messages) this.record(message);
+          if (event?.$case === 'batch') for (const message of event.value.messages) this.record(toLogEntry(message));
           this.resumeToken = resumeToken;
         }
       } catch (error) {
-        // On a loaded machine, a node that is catching up can outrun its watcher.
-        if (error instanceof ClientError && error.code === Status.OUT_OF_RANGE) this.startHistory();
+        // A node with a size limit that is catching up can outrun its watcher.
+        if (isOvertaken(error)) this.startHistory();
         else await sleep(100);
       }
     }
   }
 
-  private record(message: NodeMessage): void {
+  private record(entry: LogEntry): void {
     const { history, host } = this;
-    const { origin, epoch = '', id, text, gap } = message;
-    const offset = Number(message.offset);
+    const { offset } = entry;
     if (this.offset === 0) history.isPartial = offset > 1;
     else if (offset !== this.offset + 1) host.checker.failures.add(`${history.name} jumped to offset ${offset}`);
     this.offset = offset;
-    if (gap === undefined) {
-      history.events.push({ origin, epoch, id, text });
-      return host.onMessage(this, { origin, epoch, id, text });
-    }
-    const { firstId, lastId, reason } = gap;
-    const isDeclined = reason === GapReason.GAP_REASON_DECLINED;
-    history.events.push({ origin, epoch, firstId, lastId, isDeclined, offeredIds: host.listOfferedIds(message) });
+    if ('text' in entry) {
+      history.events.push(entry);
+      host.onMessage(this, entry);
+    } else history.events.push({ ...entry, offeredIds: host.listOfferedIds(this, entry) });
   }
+}
+
+function toLogEntry({ origin, epoch = '', id, text, gap, offset, acceptTime }: NodeMessage): LogEntry {
+  const receivedAt = Number(acceptTime?.seconds) * 1_000 + (acceptTime?.nanos ?? 0) / 1e6;
+  const common = { origin, epoch, offset: Number(offset), receivedAt };
+  if (gap === undefined) return { ...common, id, text };
+  const { firstId, lastId, reason } = gap;
+  return { ...common, firstId, lastId, isDeclined: reason === GapReason.GAP_REASON_DECLINED, offeredIds: [] };
+}
+
+/** Returns whether a read failed because retention had deleted the next entry. */
+function isOvertaken(error: unknown): boolean {
+  return error instanceof ClientError && error.code === Status.OUT_OF_RANGE;
 }

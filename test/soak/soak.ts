@@ -1,8 +1,14 @@
-// The soak test behind `make verify CHECK=soak`: five real nodes in a cluster, under a steady load.
+// The soak test behind `make verify CHECK=soak`: six real nodes with unequal retention in a cluster, under a steady load.
 //
-// One node at a time is killed, and its disk is wiped in a third of the cases. The first node is the witness. It is
-// never killed, so a leak accumulates in its memory, and its log shows which messages are on offer. The log limits and
-// the expiry of origins scale with the duration, so that every run reaches a steady state in its first half.
+// Five nodes form a full mesh and publish:
+// - `archive` has no limit and is never killed. It offers the full history, so the mesh has no reason to skip a message.
+// - `witness` has a size limit and is never killed, so a leak accumulates in its memory.
+// - `by-age`, `by-size` and `by-both` have the limits that their names state. They are killed and wiped.
+//
+// The sixth node, `leaf`, has no limit and is also killed and wiped. Its only neighbor is `by-age`, so it must report a
+// gap for whatever that node has deleted, and the archive cannot mask a wrong reply.
+//
+// The limits and the expiry of origins scale with the duration, so that every run reaches a steady state in its first half.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,9 +16,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { Random } from '../../src/core/protocol/random.js';
-import type { NodeMessage } from '../../src/gen/peerster/v1/node.js';
-import { type CheckedMessage, findMissing, HistoryChecker } from '../support/history-checker.js';
-import { type SoakHost, SoakNode } from './soak-node.js';
+import { type CheckedGap, type CheckedMessage, findMissing, HistoryChecker } from '../support/history-checker.js';
+import { checkListing, findRetentionViolations } from './listing.js';
+import { type SoakHost, SoakNode, type SoakRetention } from './soak-node.js';
 
 interface SoakOptions {
   /** The directory of the built program. The test runs a copy, so that a later build cannot affect it. */
@@ -26,11 +32,13 @@ interface Sample {
   /** Size of the witness's live objects and buffers, in bytes. */
   readonly heap: number;
   readonly rss: number;
-  /** Size of the largest data directory, in bytes. */
+  /** Size of the largest data directory with a size limit, in bytes. */
   readonly disk: number;
 }
 
-const NODES = 5;
+const MESH = ['archive', 'witness', 'by-age', 'by-size', 'by-both'] as const;
+type Role = (typeof MESH)[number] | 'leaf';
+
 const PUBLISH_INTERVAL_MS = 100;
 /** Mean payload size, in bytes. One message in twenty is several times as large and exceeds a datagram. */
 const MEAN_TEXT_BYTES = 500;
@@ -39,14 +47,17 @@ const MIN_WRAPS = 10;
 const PLANNED_WRAPS = 12;
 /** Mean interval between kills in a long run, in milliseconds. */
 const KILL_INTERVAL_MS = 20_000;
+/** Every fourth fault is an outage that exceeds the age limit of `by-age`. */
+const FAULTS_PER_OUTAGE = 4;
 /** Limit of the witness's log in memory. In a long run, the witness therefore also serves its peers from disk. */
 const MAX_WITNESS_LOG_ENTRIES = 300;
 const SAMPLES = 40;
 /** Maximum growth of each median from the third quarter of the run to the fourth, as a fraction. */
 const MAX_GROWTH: Sample = { heap: 0.03, rss: 0.1, disk: 0.15 };
-/** Time for which the witness must have had a message before the message counts as offered, in milliseconds. */
+/** Time for which the archive must have had a message before the message counts as offered, in milliseconds. */
 const MIN_OFFER_MS = 10_000;
-const SETTLE_TIMEOUT_MS = 120_000;
+/** Time for the nodes to catch up and apply their limits. A restarted node can postpone retention by 30 seconds. */
+const SETTLE_TIMEOUT_MS = 60_000;
 const MAX_JOIN_LATENCY_MS = 1_000;
 /** Number of joiners to try. A loaded machine can delay one joiner, whereas a slow protocol delays all of them. */
 const JOIN_ATTEMPTS = 3;
@@ -57,9 +68,16 @@ class Soak implements SoakHost {
   private readonly random: Random;
   private readonly nodes: SoakNode[] = [];
   private readonly samples: Sample[] = [];
-  /** The messages that the witness has received, in order, with their arrival times. */
-  private readonly witnessed: (CheckedMessage & { readonly at: number })[] = [];
+  /** The messages that the archive has received, in order, with their arrival times. */
+  private readonly archived: (CheckedMessage & { readonly at: number })[] = [];
+  /** The time at which each message was sent to its publisher, by text. */
+  private readonly sendTimes = new Map<string, number>();
+  /** The texts of the acknowledged messages whose only copy may have been on a wiped disk. */
+  private readonly possiblyLost = new Set<string>();
+  /** Size limit of the witness. */
   private readonly retentionBytes: number;
+  /** Mean interval between faults, which is also the age limit of `by-age`. */
+  private readonly intervalMs: number;
   private readonly maxLogEntries: number;
   private readonly witnessLogEntries: number;
   private readonly originExpiryMs: number;
@@ -67,21 +85,24 @@ class Soak implements SoakHost {
   private published = 0;
   private kills = 0;
   private wipes = 0;
+  private outages = 0;
   /** Callbacks for messages that the test is waiting for, by node name and text. */
   private readonly awaited = new Map<string, () => void>();
 
   constructor(private readonly options: SoakOptions) {
     this.random = new Random(options.seed);
     this.maxLogEntries = Math.round(options.durationMs / PUBLISH_INTERVAL_MS / PLANNED_WRAPS);
-    // The history on offer fits in the memory of a wiped node, so catching up does not outrun the node's watcher.
+    this.intervalMs = Math.min(KILL_INTERVAL_MS, options.durationMs / 12);
     this.retentionBytes = Math.round((this.maxLogEntries / 2) * MEAN_TEXT_BYTES);
     this.witnessLogEntries = Math.min(this.maxLogEntries, MAX_WITNESS_LOG_ENTRIES);
     this.originExpiryMs = Math.max(30_000, options.durationMs / 6);
   }
 
-  private get witness(): SoakNode {
-    return this.nodes[0] as SoakNode;
+  private node(role: Role): SoakNode {
+    return this.nodes.find(({ name }) => name === role) as SoakNode;
   }
+
+  private readonly ageOf = (text: string): number => performance.now() - (this.sendTimes.get(text) ?? 0);
 
   private get remainingMs(): number {
     return this.startedAt + this.options.durationMs - performance.now();
@@ -92,13 +113,12 @@ class Soak implements SoakHost {
     cpSync(options.dist, join(directory, 'dist'), { recursive: true });
     this.print(`seed ${options.seed}, ${options.durationMs / 60_000} minutes, files in ${directory}`);
     try {
-      const addresses = (await freePorts(NODES)).map((port) => `127.0.0.1:${port}`);
-      for (const [index, address] of addresses.entries())
-        nodes.push(new SoakNode(`n${index}`, this.flagsFor(address, addresses.toSpliced(index, 1)), this));
+      const addresses = await this.createNodes();
       await Promise.all(nodes.map((node) => node.start()));
       this.startedAt = performance.now();
       await Promise.all([this.publishSteadily(), this.injectFaults(), this.sampleUsage()]);
-      await this.checkComplete();
+      await this.checkSettled();
+      await this.checkArchive();
       this.checkUsage();
       await this.checkJoin(addresses);
     } catch (error) {
@@ -108,104 +128,184 @@ class Soak implements SoakHost {
     return this.report();
   }
 
-  listOfferedIds({ epoch, gap }: NodeMessage): readonly number[] {
-    const before = performance.now() - MIN_OFFER_MS;
-    // The witness has at least these messages in memory, even if its watcher lags a little.
-    return this.witnessed
-      .slice(-this.witnessLogEntries)
-      .filter((each) => each.epoch === epoch && each.at < before)
-      .map(({ id }) => id)
-      .filter((id) => gap !== undefined && id >= gap.firstId && id <= gap.lastId);
+  listOfferedIds(node: SoakNode, { epoch, firstId, lastId }: CheckedGap): readonly number[] {
+    const skipped = this.archived.filter((each) => each.epoch === epoch && each.id >= firstId && each.id <= lastId);
+    const offered =
+      node === this.node('leaf')
+        ? skipped.filter(({ text }) => this.ageOf(text) < this.intervalMs)
+        : skipped.filter(({ at }) => at < performance.now() - MIN_OFFER_MS);
+    return offered.map(({ id }) => id);
   }
 
   onMessage(node: SoakNode, message: CheckedMessage): void {
-    if (node === this.witness) this.witnessed.push({ ...message, at: performance.now() });
+    if (node === this.node('archive')) this.archived.push({ ...message, at: performance.now() });
     this.awaited.get(`${node.name} ${message.text}`)?.();
   }
 
-  private flagsFor(address: string, peers: readonly string[]): readonly string[] {
+  /** Creates the nodes, and returns the gossip addresses of the mesh. */
+  private async createNodes(): Promise<readonly string[]> {
+    const { nodes, retentionBytes, intervalMs } = this;
+    const limits: Record<Role, SoakRetention> = {
+      archive: {},
+      witness: { bytes: retentionBytes },
+      'by-age': { ageMs: intervalMs },
+      'by-size': { bytes: Math.round(retentionBytes * 1.5) },
+      'by-both': { bytes: Math.round(retentionBytes * 0.75), ageMs: 2 * intervalMs },
+      leaf: {},
+    };
+    const roles = [...MESH, 'leaf'] as const;
+    const ports = await freePorts(roles.length);
+    const addressOf = (role: Role): string => `127.0.0.1:${ports[roles.indexOf(role)]}`;
+    for (const role of roles) {
+      const peers: Role[] = role === 'leaf' ? ['by-age'] : MESH.filter((other) => other !== role);
+      if (role === 'by-age') peers.push('leaf');
+      const entries = role === 'witness' ? this.witnessLogEntries : this.maxLogEntries;
+      nodes.push(new SoakNode(role, limits[role], this.flagsFor(addressOf(role), peers.map(addressOf), entries), this));
+    }
+    return MESH.map(addressOf);
+  }
+
+  private flagsFor(address: string, peers: readonly string[], maxLogEntries = this.maxLogEntries): readonly string[] {
     return [
       '-cluster=soak',
       '-membership=false',
       `-gossipAddr=${address}`,
       `-peers=${peers.join(',')}`,
-      `-retention-size=${this.retentionBytes}B`,
-      `-set=maxLogEntries=${this.nodes.length === 0 ? this.witnessLogEntries : this.maxLogEntries},originExpiry=${this.originExpiryMs}`,
+      '-log-level=info',
+      `-set=maxLogEntries=${maxLogEntries},originExpiry=${this.originExpiryMs}`,
     ];
   }
 
   private async publishSteadily(): Promise<void> {
     const random = this.random.fork('messages');
     while (this.remainingMs > 0) {
-      const ready = this.nodes.filter(({ isReady }) => isReady);
+      const ready = MESH.map((role) => this.node(role)).filter(({ isReady }) => isReady);
       const bytes = random.chance(0.05) ? 3_000 : random.below(740);
-      void ready[random.below(ready.length)]?.publish(`${++this.published} `.padEnd(bytes, '.'));
+      const text = `${++this.published} `.padEnd(bytes, '.');
+      this.sendTimes.set(text, performance.now());
+      void ready[random.below(ready.length)]?.publish(text);
       await sleep(Math.max(0, this.startedAt + this.published * PUBLISH_INTERVAL_MS - performance.now()));
     }
   }
 
   private async injectFaults(): Promise<void> {
     const random = this.random.fork('faults');
-    const intervalMs = Math.min(KILL_INTERVAL_MS, this.options.durationMs / 8);
-    while (this.remainingMs > intervalMs) {
+    const { intervalMs } = this;
+    const victims = (['by-age', 'by-size', 'by-both', 'leaf'] as const).map((role) => this.node(role));
+    for (let fault = 1; this.remainingMs > intervalMs; fault++) {
       await sleep(random.below(intervalMs));
-      const node = this.nodes[1 + random.below(NODES - 1)] as SoakNode;
-      await node.kill();
-      if (++this.kills % 3 === 0) {
-        node.wipe();
-        this.wipes++;
+      if (fault % FAULTS_PER_OUTAGE === 0) await this.injectOutage(random);
+      else {
+        const node = victims[random.below(victims.length)] as SoakNode;
+        await this.kill(node);
+        if (random.chance(1 / 3)) this.wipe(node);
+        await sleep(random.below(intervalMs));
+        await node.start();
       }
-      await sleep(random.below(intervalMs));
-      await node.start();
     }
+  }
+
+  /** Stops `by-age` until its whole log has expired. Two wiped nodes start right after it and fetch the history. */
+  private async injectOutage(random: Random): Promise<void> {
+    const supplier = this.node('by-age');
+    const wiped = [this.node('leaf'), this.node(random.chance(0.5) ? 'by-size' : 'by-both')];
+    await this.kill(supplier);
+    await sleep(this.intervalMs);
+    for (const node of wiped) {
+      await this.kill(node);
+      this.wipe(node);
+    }
+    await supplier.start();
+    await Promise.all(wiped.map((node) => node.start()));
+    this.outages++;
+  }
+
+  /** Checks a node's listing, and then kills the node. */
+  private async kill(node: SoakNode): Promise<void> {
+    await checkListing(node, this.checker, this.ageOf);
+    await node.kill();
+    this.kills++;
+  }
+
+  private wipe(node: SoakNode): void {
+    for (const { origin, text } of this.listNotArchived()) if (origin === node.name) this.possiblyLost.add(text);
+    node.wipe();
+    this.wipes++;
+  }
+
+  /** Returns the acknowledged messages that the archive has not received. */
+  private listNotArchived(): readonly CheckedMessage[] {
+    const texts = new Set(this.archived.map(({ text }) => text));
+    return this.checker.acknowledged.filter(({ text }) => !texts.has(text));
   }
 
   private async sampleUsage(): Promise<void> {
     const { samples, options } = this;
     while (samples.length < SAMPLES) {
       await sleep(Math.max(0, this.remainingMs - options.durationMs * (1 - (samples.length + 1) / SAMPLES)));
-      const { heapUsed, external, rss } = await this.witness.measureMemory();
+      const { heapUsed, external, rss } = await this.node('witness').measureMemory();
       const sample = {
         heap: heapUsed + external,
         rss,
-        disk: Math.max(...this.nodes.map((node) => node.measureDisk())),
+        disk: Math.max(
+          ...this.nodes.filter(({ retention }) => retention.bytes !== undefined).map((node) => node.measureDisk()),
+        ),
       };
       samples.push(sample);
       const usage = Object.entries(sample).map(([name, bytes]) => `${name} ${formatBytes(bytes)}`);
-      const faults = `${this.kills} kills, ${this.wipes} wiped disks`;
+      const faults = `${this.kills} kills, ${this.wipes} wiped disks, ${this.outages} outages`;
       this.print(`${this.checker.acknowledged.length} messages, ${faults}, ${usage.join(', ')}`);
     }
   }
 
-  /** Waits until every watcher is up to date, and reports the messages that remain missing. */
-  private async checkComplete(): Promise<void> {
+  /** Waits until every node is up to date and within its limits, and reports the violations that remain. */
+  private async checkSettled(): Promise<void> {
     const { nodes, checker } = this;
     const deadline = performance.now() + SETTLE_TIMEOUT_MS;
-    do await sleep(1_000);
-    while (performance.now() < deadline && nodes.some((node) => findMissing(node.history, this.listOwed(node)).length));
-    for (const node of nodes) checker.checkComplete(node.history, this.listOwed(node));
+    const isBehind = (node: SoakNode): boolean => findMissing(node.history, this.listOwed(node)).length > 0;
+    let violations: readonly string[];
+    do {
+      await sleep(1_000);
+      violations = (await Promise.all(nodes.map(findRetentionViolations))).flat();
+    } while (performance.now() < deadline && (violations.length > 0 || nodes.some(isBehind)));
+    for (const violation of violations) checker.failures.add(violation);
+    for (const node of nodes) {
+      checker.checkComplete(node.history, this.listOwed(node));
+      await checkListing(node, checker, this.ageOf);
+    }
+  }
+
+  /** Checks that the archive lists every surviving message. A gap is not enough. */
+  private async checkArchive(): Promise<void> {
+    const archive = this.node('archive');
+    const { entries } = await archive.list();
+    const texts = new Set(entries.flatMap((entry) => ('text' in entry ? [entry.text] : [])));
+    const lost = this.listOwed(archive).find(({ text }) => !texts.has(text));
+    if (lost !== undefined) this.checker.failures.add(`archive does not list ${lost.origin}@${lost.epoch}:${lost.id}`);
+    this.print(`the archive lists ${texts.size} messages, and ${this.checker.acknowledged.length} were acknowledged`);
   }
 
   /** Returns the surviving messages that a node's current history must account for. */
   private listOwed(node: SoakNode): readonly CheckedMessage[] {
-    if (node === this.witness) {
-      // A message can only vanish if its publisher's disk is wiped before any other node has received the message.
-      const received = this.nodes.flatMap(({ history }) => history.events.filter((event) => 'text' in event));
-      return [...received, ...this.checker.acknowledged.filter(({ origin }) => origin === node.name)];
+    if (node === this.node('archive')) {
+      // A message can only vanish if its publisher's disk is wiped before another node of the mesh has received it.
+      const received = MESH.flatMap((role) => this.node(role).history.events.filter((event) => 'text' in event));
+      return [...received, ...this.checker.acknowledged.filter(({ text }) => !this.possiblyLost.has(text))];
     }
-    // Origins that had expired before the history began are not replicated any more. A partial history may also have
-    // missed any message that the node accepted before the first recorded one.
     const { startedAt, isPartial } = node.history;
-    const since = isPartial ? startedAt + MIN_OFFER_MS : startedAt - this.originExpiryMs / 2;
-    return this.witnessed.filter(({ at }) => at >= since);
+    // A partial history may have missed any message that the node accepted before the first recorded one.
+    if (isPartial) return this.archived.filter(({ at }) => at >= startedAt + MIN_OFFER_MS);
+    // The leaf's neighbor does not replicate the origins that had expired before the history began.
+    if (node === this.node('leaf')) return this.archived.filter(({ at }) => at >= startedAt - this.originExpiryMs / 2);
+    return this.archived;
   }
 
   private checkUsage(): void {
-    const { samples, witnessed, checker } = this;
-    const bytes = witnessed.reduce((sum, { text }) => sum + text.length, 0);
-    const wraps = Math.floor(Math.min(bytes / this.retentionBytes, witnessed.length / this.maxLogEntries));
-    this.print(`the logs wrapped at least ${wraps} times`);
-    if (wraps < MIN_WRAPS) checker.failures.add(`the logs wrapped only ${wraps} times`);
+    const { samples, archived, checker } = this;
+    const bytes = archived.reduce((sum, { text }) => sum + text.length, 0);
+    const wraps = Math.floor(Math.min(bytes / this.retentionBytes, archived.length / this.maxLogEntries));
+    this.print(`the witness's log wrapped at least ${wraps} times`);
+    if (wraps < MIN_WRAPS) checker.failures.add(`the witness's log wrapped only ${wraps} times`);
     for (const name of ['heap', 'rss', 'disk'] as const) {
       const values = samples.map((sample) => sample[name]);
       const [third, fourth] = [median(values.slice(SAMPLES / 2, -SAMPLES / 4)), median(values.slice(-SAMPLES / 4))];
@@ -219,13 +319,13 @@ class Soak implements SoakHost {
   private async checkJoin(addresses: readonly string[]): Promise<void> {
     for (let attempt = 1; attempt <= JOIN_ATTEMPTS; attempt++) {
       const flags = [...this.flagsFor('127.0.0.1:0', addresses), '-set=joinHistory=0'];
-      const joiner = new SoakNode(`joiner${attempt}`, flags, this, true);
+      const joiner = new SoakNode(`joiner${attempt}`, {}, flags, this, true);
       this.nodes.push(joiner);
       await joiner.start();
       const text = `welcome, ${joiner.name}`;
       const arrival = new Promise<void>((resolve) => this.awaited.set(`${joiner.name} ${text}`, resolve));
       const sentAt = performance.now();
-      await this.witness.publish(text);
+      await this.node('witness').publish(text);
       const hasArrived = await Promise.race([arrival.then(() => true), sleep(30_000, false, { ref: false })]);
       const latencyMs = Math.round(performance.now() - sentAt);
       if (!hasArrived) throw new Error(`${joiner.name} did not receive a new message within ${latencyMs} ms`);
