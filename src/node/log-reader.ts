@@ -274,8 +274,17 @@ export async function readPage(
   const found: VisibleEntry[] = [];
   let bytes = 0;
   const scan = (position: number): LogPage => {
-    const from = start === 'oldest' && found.length === 0 ? Math.max(position, log.oldest) : position;
-    return scanLog(log, from, { ...query, messages: query.messages - found.length, bytes: query.bytes - bytes });
+    // If retention overtakes a page that starts at the beginning, the page starts again at the new beginning.
+    const startsAgain = start === 'oldest' && position < log.oldest;
+    if (startsAgain) {
+      unfinishedBytes -= bytes;
+      found.length = bytes = 0;
+    }
+    return scanLog(log, startsAgain ? log.oldest : position, {
+      ...query,
+      messages: query.messages - found.length,
+      bytes: query.bytes - bytes,
+    });
   };
   try {
     for (let scans = 1; ; scans++) {

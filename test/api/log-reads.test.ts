@@ -49,6 +49,18 @@ test('listings and resumed watches wait for entries that must be loaded', async 
   expect((await collect(stepReader(client.watchRumors({ resumeToken })), 2)).map(({ id }) => id)).toEqual([3, 4]);
 });
 
+test('a listing without a token starts again if retention overtakes it', async () => {
+  const { client, control, log } = await start(4, new MessageLog(4));
+  slowDown(log);
+  const whenReadable = log.whenReadable.bind(log);
+  log.whenReadable = (position, callback) => {
+    if (position === 1) for (const text of ['5', '6']) control.accept('bob', text);
+    return whenReadable(position, callback);
+  };
+  const { messages, truncated } = await client.listMessages({});
+  expect([messages.map(({ id }) => id), truncated]).toEqual([[3, 4, 5, 6], true]);
+});
+
 test('a work queue runs jobs at once until its budget is used up, and then in order in later iterations', async () => {
   const queue = new WorkQueue();
   const started: number[] = [];

@@ -166,7 +166,7 @@ export class SoakNode {
         pageToken = page.nextPageToken;
       } while (pageToken !== '');
     } catch (error) {
-      if (isOvertaken(error) && attempt < MAX_LIST_ATTEMPTS) return this.list(attempt + 1);
+      if (isOvertaken(error) && pageToken !== '' && attempt < MAX_LIST_ATTEMPTS) return this.list(attempt + 1);
       throw error;
     }
     return { entries, isTruncated };
