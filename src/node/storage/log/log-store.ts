@@ -174,7 +174,7 @@ export class LogStore {
 
   /** Size of the log on disk in bytes, including buffered records. */
   get bytes(): number {
-    return this.segments.finishedBytes + (this.groups.at(-1)?.end ?? 0);
+    return this.segments.finishedBytes + (this.groups.at(-1) ?? this.segments.lastSaved).end;
   }
 
   /**
