@@ -1,4 +1,4 @@
-// The swarm simulation of a cluster. docs/development/long-running-checks.md explains how to run and debug it.
+// The swarm simulation of both modes. docs/development/long-running-checks.md explains how to run and debug it.
 
 import { describe, expect, test } from 'vitest';
 import { replayHint, seeds } from '../support/seeds.js';
@@ -8,8 +8,10 @@ import { type SwarmResult, simulateSwarm } from './cluster/swarm.js';
 
 /** The seeds that run by default. Together, they must exercise every feature and every kind of event. */
 const SAMPLE = [17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933];
+/** The part of the sample that draws the default mode. */
+const DEFAULT_MODE_SAMPLE = [163, 321, 472];
 const IS_SAMPLE = seeds(0).length === 0;
-const SEEDS = IS_SAMPLE ? SAMPLE : seeds(0);
+const SEEDS = IS_SAMPLE ? [...SAMPLE, ...DEFAULT_MODE_SAMPLE] : seeds(0);
 /** A seed that draws encryption. */
 const ENCRYPTED_SEED = 17;
 /** Number of failed seeds whose timelines are printed. */
@@ -24,7 +26,7 @@ function formatCounterexample(seed: number, { features, report }: SwarmResult, h
   ].join('\n');
 }
 
-describe('a cluster with a random subset of all features and faults', () => {
+describe('a network with a random subset of all features and faults', () => {
   test('keeps its delivery guarantees, reports no healthy member as failed, and converges', {
     tags: ['slow'],
   }, async () => {

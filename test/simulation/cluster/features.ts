@@ -68,8 +68,16 @@ const STORAGE_FEATURES = {
   'sync interval': 0.2,
 } as const;
 
-export type Feature = keyof typeof FEATURES | keyof typeof LOADS | keyof typeof STORAGE_FEATURES;
-export const FEATURE_NAMES = keysOf({ ...FEATURES, ...LOADS, ...STORAGE_FEATURES });
+/** The probability that the nodes run without a cluster name, and the features whose probability then differs. */
+const DEFAULT_MODE = {
+  probability: 0.3,
+  features: { membership: 0, encryption: 0, 'origin expiry': 0, mongering: 0.8, 'route rumors': 0.5 },
+} as const;
+/** The random stream that chooses the mode. With this name, the regression seeds of clusters draw a cluster. */
+const MODE_STREAM = 'mode 166';
+
+export type Feature = 'default mode' | keyof typeof FEATURES | keyof typeof LOADS | keyof typeof STORAGE_FEATURES;
+export const FEATURE_NAMES = keysOf({ 'default mode': DEFAULT_MODE, ...FEATURES, ...LOADS, ...STORAGE_FEATURES });
 
 /** The `originExpiry` setting of the runs in which origins expire. */
 const SHORT_EXPIRY_MS = 30_000;
@@ -100,9 +108,12 @@ export class Features {
   readonly linkFaults: readonly Fault[];
 
   constructor(private readonly random: Random) {
+    if (random.fork(MODE_STREAM).chance(DEFAULT_MODE.probability)) this.drawn.add('default mode');
+    const overrides: Partial<Record<Feature, number>> = this.has('default mode') ? DEFAULT_MODE.features : {};
     for (const name of keysOf(FEATURES)) {
       const [probability, required]: readonly [number, Feature?] = FEATURES[name];
-      if (random.chance(probability) && (required === undefined || this.has(required))) this.drawn.add(name);
+      if (random.chance(overrides[name] ?? probability) && (required === undefined || this.has(required)))
+        this.drawn.add(name);
     }
     for (const name of keysOf(LOADS)) if (random.fork(name).chance(LOADS[name])) this.drawn.add(name);
     for (const name of keysOf(STORAGE_FEATURES))

@@ -6,14 +6,17 @@
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
 // - `false failure`: load alone causes no failure report.
 // - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
+// - `ID recovery`: in the default mode, a node reuses no ID that its neighbors report in time (see also id-reuse.ts).
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
 // deletes, what a client of each node reads, and the bytes on the disks. It does not read version vectors,
 // acknowledgments or backlogs.
 
+import type { Node } from '../../../src/core/node.js';
 import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { Member } from '../../../src/core/protocol/member.js';
+import type { PrivateMessage } from '../../../src/core/protocol/packet.js';
 import type { MessageLog } from '../../../src/core/rumors/log.js';
 import { type LogEntry, summarize } from '../../../src/core/rumors/log-entry.js';
 import type { VisibleEntry } from '../../../src/node/log-reader.js';
@@ -21,6 +24,7 @@ import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emula
 import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
 import { textOf } from '../../support/messages.js';
 import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
+import { IdReuse } from './id-reuse.js';
 import { LogClient } from './log-client.js';
 import { labelOf, listStoredLabels } from './payloads.js';
 import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
@@ -31,6 +35,12 @@ import type { RetentionChecker } from './retention.js';
 const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
 /** Time for which a stopping node may rely on a confirmation from a neighbor, in milliseconds. */
 const CONFIRMATION_MS = 1_000;
+/** Maximum time for which an outdated Status can be in transit on an idle link, in milliseconds. */
+const MAX_TRANSIT_MS = 100;
+/** Time within which a node that reuses IDs must catch up with a reachable neighbor, in milliseconds. */
+const MAX_RECOVERY_MS = 20_000;
+/** The features that can delay the first response of a neighbor beyond `idRecoveryTimeout`. */
+const DELAYING_FEATURES = ['packet loss', 'bandwidth limit', 'slow processors', 'slow disks'] as const;
 
 interface Message extends CheckedMessage {
   readonly publishedAt: number;
@@ -38,6 +48,8 @@ interface Message extends CheckedMessage {
   readonly receivedAt: Map<number, number>;
   isAcknowledged: boolean;
   hasDamagedCopy?: boolean;
+  /** The message with the same text that the node has published after an ID conflict. */
+  republished?: Message;
   /** The node whose graceful stop discarded the last copy without reporting it. */
   droppedBy?: number | undefined;
 }
@@ -79,9 +91,12 @@ interface Log {
 export class Oracle {
   /** Time by which all wall clocks have been moved forward, in milliseconds. */
   agedMs = 0;
-  /** The origin of the run that last received each private message, by its text. */
-  readonly privateRecipients = new Map<string, string>();
+  /** The run of the node that last received each private message, by its text. */
+  readonly privateRecipients = new Map<string, Node>();
+  private readonly privateIds = new Map<string, number>();
   private readonly checker = new HistoryChecker();
+  private readonly idReuse = new IdReuse();
+  private readonly acknowledged: CheckedMessage[] = [];
   private readonly messages = new Map<string, Message>();
   /** The latest log of each node. */
   private readonly logs: Log[] = [];
@@ -125,14 +140,60 @@ export class Oracle {
     if (live.next < log.visibleCount || (entries === undefined && lost.some(isAcknowledgedOwn)))
       this.report.fail('history', `${name} lost durable entries in a restart`);
     const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
-    if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
+    if (this.features.has('default mode')) this.observeIds(node, entries !== undefined);
+    else if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
     this.readFromBeginning(node);
     // Intercept the entries, because a log may evict them in the step that appends them.
     const append = live.append.bind(live);
     live.append = (entry) => {
-      this.onAppended(node, entry, summarize(entry).origin === origin);
+      this.onAppended(node, entry, summarize(entry).origin === origin && entry.receivedFrom === undefined);
       return append(entry);
     };
+  }
+
+  /** Records the IDs that a node in the default mode assigns to messages and route rumors. */
+  private observeIds(node: number, hasLostState: boolean): void {
+    const core = this.network.node(node);
+    const { log, name } = core;
+    const startedAt = this.network.now;
+    /** Whether a neighbor has returned an earlier rumor while the node was still waiting. */
+    let hasResponse = false;
+    const onAssigned = (id: number): void => {
+      if (this.idReuse.onAssigned(name, id)) this.checkReuse(node, id, startedAt, hasResponse);
+    };
+    this.idReuse.onStarted(name, hasLostState);
+    // A node without peers has already published its first route rumor.
+    if (core.isSettled && this.features.has('route rumors')) onAssigned(core.nextId(name) - 1);
+    const persist = log.persist.bind(log);
+    log.persist = (entry) => {
+      const { origin, id } = summarize(entry);
+      hasResponse ||= origin === name && id > 0 && !core.isSettled;
+      if (entry.receivedFrom === undefined && id > 0) onAssigned(id);
+      persist(entry);
+    };
+  }
+
+  /** Checks whether a node reuses an ID that it should have recovered from its neighbors. */
+  private checkReuse(node: number, id: number, startedAt: number, hasResponse: boolean): void {
+    const { network, reachability, report } = this;
+    report.note('reused ID', `n${node} reuses its ID ${id}`);
+    const listWitnesses = (since: number): readonly number[] =>
+      reachability
+        .listNeighborsSince(node, since)
+        .filter((other) =>
+          this.logOf(other).entries.some(
+            ({ message, gap, at }) =>
+              (message ?? gap)?.origin === `n${node}` &&
+              (message?.id ?? gap?.lastId ?? 0) >= id &&
+              at < since - MAX_TRANSIT_MS,
+          ),
+        );
+    const isTimely = hasResponse || !DELAYING_FEATURES.some((feature) => this.features.has(feature));
+    if (isTimely && listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length))
+      report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
+    // On a slow link, fetching the earlier messages can take any amount of time.
+    if (!this.features.has('bandwidth limit') && listWitnesses(network.now - MAX_RECOVERY_MS).length > 0)
+      report.fail('ID recovery', `n${node} still reuses its ID ${id}, which a reachable neighbor has long had`);
   }
 
   /** Replaces the client of a node with one that starts at the beginning of the log. */
@@ -146,7 +207,7 @@ export class Oracle {
     const entry = this.logOf(node).entries[position] as Entry;
     const { message } = entry;
     if (content !== undefined && textOf({ content }) === entry.privateText) return;
-    const isSameOrigin = epochOf(origin) === (message ?? entry.gap)?.epoch;
+    const isSameOrigin = toEpochName(origin).epoch === (message ?? entry.gap)?.epoch;
     if (isSameOrigin && id === (message?.id ?? entry.gap?.lastId)) {
       if (content === undefined ? gap?.firstId === entry.gap?.firstId : textOf({ content }) === message?.text) return;
       if (entry.isDamaged && gap?.firstId === id) return this.onUnrepaired(node, entry);
@@ -172,7 +233,9 @@ export class Oracle {
     const { entries, live, visibleCount } = this.logOf(node);
     return entries
       .slice(live?.oldest, entries[visibleCount - 1]?.savedBefore ?? 0)
-      .flatMap(({ message, isDamaged }) => (message === undefined || isDamaged ? [] : labelOf(message.text)));
+      .flatMap(({ message, isDamaged }) =>
+        message === undefined || isDamaged || this.isRepublished(message) ? [] : labelOf(message.text),
+      );
   }
 
   onDamaged(node: number, label: string): void {
@@ -203,7 +266,9 @@ export class Oracle {
       if (position >= 0) return `the client of n${node} has not received position ${position}`;
       const disk = this.network.logDisks?.diskOf(node);
       const stored = new Set(disk && evictedCount > 0 ? listStoredLabels(disk) : []);
-      const hidden = entries.slice(0, evictedCount).find(({ message }) => message && stored.has(labelOf(message.text)));
+      const hidden = entries
+        .slice(0, evictedCount)
+        .find(({ message }) => message && !this.isRepublished(message) && stored.has(labelOf(message.text)));
       return hidden?.message === undefined ? [] : `n${node} hides ${describe(hidden.message)}, which is on its disk`;
     });
   }
@@ -231,23 +296,38 @@ export class Oracle {
     }
     const received = { ...toEpochName(origin), id, text: textOf(entry.message) };
     const label = labelOf(received.text);
-    const known = this.messages.get(label);
+    const original = this.messages.get(label);
+    const known = original?.republished?.id === id ? original.republished : original;
     const first = { publishedAt: now + this.agedMs, receivedAt: new Map(), isAcknowledged: false };
     // A copy that differs from the original gets its own record, so that `HistoryChecker` reports the difference.
     const isSame = known?.epoch === received.epoch && known.id === id && known.text === received.text;
     const message: Message = isSame ? known : { ...received, ...first };
     if (known === undefined) this.messages.set(label, message);
+    else if (isOwn && this.idReuse.mayRepublish(origin)) {
+      this.report.note('republication', `n${node} republishes its message ${known.id} under the ID ${id}`);
+      known.republished ??= message;
+    }
     // A message can still be in transit, or on the disk, when its node has stopped.
     message.droppedBy = undefined;
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
     log.entries.push({ message, at: now, isOwn, savedBefore: log.visibleCount });
   }
 
+  /**
+   * Observes a private message just before its destination logs it. In the default mode, a node removes the ID if the
+   * next hop has not announced its capabilities yet. The destination then cannot recognize a second copy.
+   */
+  onPrivatePacket({ text, id }: PrivateMessage): void {
+    if (!this.features.has('default mode')) return;
+    if (id === 0 || id !== this.privateIds.get(text)) this.privateRecipients.delete(text);
+    this.privateIds.set(text, id);
+  }
+
   private onPrivateReceived(node: number, text: string): void {
-    const { origin } = this.network.node(node);
-    if (this.privateRecipients.get(text) === origin)
+    const core = this.network.node(node);
+    if (this.privateRecipients.get(text) === core)
       this.report.fail('private messages', `n${node} received ${labelOf(text)} twice`);
-    this.privateRecipients.set(text, origin);
+    this.privateRecipients.set(text, core);
   }
 
   /** Returns the number of nodes other than the publisher that have saved a message at some time. */
@@ -260,9 +340,10 @@ export class Oracle {
     return new Set(logs.map(({ node }) => node)).size;
   }
 
-  /** Returns whether a node has skipped, deleted or damaged a message, and therefore does not count as a replica. */
+  /** Returns whether a node may not count as a replica, because it has discarded a message or the ID has been reused. */
   isDiscardedAnywhere(text: string): boolean {
     const wanted = this.messages.get(labelOf(text)) as Message;
+    if (this.idReuse.isReused(wanted)) return true;
     return this.logs.some(({ entries, evictedCount }) =>
       entries.some(({ message, gap, isDamaged }, at) =>
         gap === undefined ? message === wanted && (at < evictedCount || isDamaged) : covers(gap, wanted),
@@ -271,7 +352,7 @@ export class Oracle {
   }
 
   onAcknowledged(origin: string, id: number, text: string): void {
-    this.checker.onAcknowledged({ ...toEpochName(origin), id, text });
+    this.acknowledged.push({ ...toEpochName(origin), id, text });
     const message = this.messages.get(labelOf(text));
     if (message === undefined) this.report.fail('delivery', `${labelOf(text)} was acknowledged but never logged`);
     else message.isAcknowledged = true;
@@ -306,6 +387,7 @@ export class Oracle {
   private checkOnlyCopies(node: number, gap: CheckedGap): void {
     for (const { message, publisher, at } of this.evictions) {
       if (!covers(gap, message) || message.receivedAt.size > 1 || message.hasDamagedCopy) continue;
+      if (this.idReuse.isReused(message)) continue;
       if (!this.reachability.listNeighbors(publisher, at).includes(node)) continue;
       const problem = `n${node} skipped ${describe(message)}, which its neighbor n${publisher} evicted at ${formatTime(at)}`;
       return this.report.fail('only copy', problem);
@@ -368,12 +450,13 @@ export class Oracle {
    */
   listUndelivered(healedAt: number): readonly string[] {
     const survivors = this.reachability.active;
-    const current = new Set(survivors.map((node) => epochOf(this.network.node(node).origin)));
+    const current = new Set(survivors.map((node) => toEpochName(this.network.node(node).origin).epoch));
     // A log accounts for each epoch without holes, so the newest message of the epoch stands for all of them.
     const newest = new Map<string, Message>();
     const retained = new Set(survivors.flatMap((node) => this.listRetained(node).map(({ message }) => message)));
     const isOwed = (message: Message): boolean =>
-      retained.has(message) || current.has(message.epoch) || !this.mayExpire(message, healedAt);
+      !this.idReuse.isReused(message) &&
+      (retained.has(message) || current.has(message.epoch) || !this.mayExpire(message, healedAt));
     for (const { message } of survivors.flatMap((node) => this.logOf(node).entries))
       if (message !== undefined && message.id > (newest.get(message.epoch)?.id ?? 0) && isOwed(message))
         newest.set(message.epoch, message);
@@ -391,29 +474,48 @@ export class Oracle {
     for (const node of this.reachability.active) {
       const delivered = new Set(this.logOf(node).entries.map(({ message }) => message));
       for (const message of this.messages.values())
-        if (message.droppedBy !== undefined && !delivered.has(message))
+        if (message.droppedBy !== undefined && !delivered.has(message) && !this.idReuse.isReused(message))
           report.fail('delivery', `the stop of n${message.droppedBy} did not report the loss of ${describe(message)}`);
     }
+    for (const message of this.acknowledged) if (!this.idReuse.isReused(message)) checker.onAcknowledged(message);
     checker.checkHistories(
       this.allLogs.map(({ name, mayDecline, entries, visibleCount }) => ({
         name,
         mayDecline,
-        events: entries.slice(0, visibleCount).flatMap(({ message, gap }) => message ?? gap ?? []),
+        events: entries
+          .slice(0, visibleCount)
+          .flatMap(({ message, gap }) => (message && this.toChecked(message)) ?? gap ?? []),
       })),
     );
     for (const problem of checker.failures) report.fail('history', problem);
   }
 
-  /** Returns the entries of the intact messages that a node retains. */
+  /** Returns a message with the unique text that `HistoryChecker` needs, or undefined if its ID has been reused. */
+  private toChecked(message: Message): CheckedMessage | undefined {
+    if (this.idReuse.isReused(message)) return undefined;
+    const isSecond = this.messages.get(labelOf(message.text))?.republished === message;
+    return isSecond ? { ...message, text: `again ${message.text}` } : message;
+  }
+
+  /** Returns whether a message exists under two IDs, so that its label does not identify a record on a disk. */
+  private isRepublished({ text }: Message): boolean {
+    return this.messages.get(labelOf(text))?.republished !== undefined;
+  }
+
+  /** Returns the entries of the intact messages that a node retains, except for those with reused IDs. */
   private listRetained(node: number): readonly Copy[] {
     const { entries, live } = this.logOf(node);
     return entries
       .slice(live?.oldest)
-      .filter((entry): entry is Copy => entry.message !== undefined && !entry.isDamaged);
+      .filter(
+        (entry): entry is Copy =>
+          entry.message !== undefined && !entry.isDamaged && !this.idReuse.isReused(entry.message),
+      );
   }
 
   /** Returns whether a node that has deleted a message may also have removed its origin, and then causes no gap. */
   private mayExpire({ publishedAt }: Message, now = this.network.now): boolean {
+    if (this.features.has('default mode')) return false;
     return now + this.agedMs + EXPIRY_MARGIN_MS - publishedAt > this.features.settings.originExpiry;
   }
 
@@ -435,12 +537,13 @@ function hasPassed({ entries }: Log, wanted: Message): boolean {
   return entries.some(({ message, gap }) => message === wanted || (gap !== undefined && covers(gap, wanted)));
 }
 
+/** In the default mode, a node has a single sequence of IDs, so its name stands for the epoch. */
 function toEpochName(origin: string): EpochName {
-  return { origin: nodeNameOf(origin), epoch: epochOf(origin) };
+  return { origin: nodeNameOf(origin), epoch: epochOf(origin) || origin };
 }
 
 function formatRange({ origin, epoch }: EpochName, ...ids: readonly number[]): string {
-  return `${origin}@${epoch.slice(0, 4)}:${ids.join('-')}`;
+  return `${origin}${epoch === origin ? '' : `@${epoch.slice(0, 4)}`}:${ids.join('-')}`;
 }
 
 function describe(message: Message): string {

@@ -75,7 +75,12 @@ export class Reachability {
 
   /** Returns the neighbors that a node has been able to reach ever since `MIN_REACHABLE_MS` before the time `at`. */
   listNeighbors(node: number, at: number): readonly number[] {
-    return this.active.filter((other) => this.linked.since(node, other) <= at - MIN_REACHABLE_MS);
+    return this.listNeighborsSince(node, at - MIN_REACHABLE_MS);
+  }
+
+  /** Returns the neighbors that a node has been able to reach ever since the time `at`. */
+  listNeighborsSince(node: number, at: number): readonly number[] {
+    return this.active.filter((other) => this.linked.since(node, other) <= at);
   }
 
   /**

@@ -6,6 +6,7 @@ export type Property =
   | 'needless gap'
   | 'false failure'
   | 'history'
+  | 'ID recovery'
   | 'reading'
   | 'replacement'
   | 'retention'
@@ -39,6 +40,8 @@ export const EVENT_KINDS = [
   'pause',
   'partition',
   'gap',
+  'reused ID',
+  'republication',
   'member',
   'healing',
 ] as const;

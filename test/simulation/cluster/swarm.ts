@@ -1,4 +1,4 @@
-// One run of the swarm simulation of a cluster.
+// One run of the swarm simulation, either of a cluster or of nodes in the default mode.
 //
 // The seed determines the features (features.ts), the topology and a sequence of actions that those features allow.
 // Finally, all faults are healed and the cluster must converge. The oracle (oracle.ts) observes the whole run.
@@ -85,7 +85,7 @@ class Swarm {
       : drawFrom(random, ['line', 'ring', 'star', 'complete']);
     this.network = EmulatedEngine.open({
       seed,
-      cluster: 'simulation',
+      cluster: features.has('default mode') ? undefined : 'simulation',
       encrypted: features.has('encryption'),
       membership: features.has('membership') ? { seeds: topology === undefined ? [`n${SEED_NODE}`] : [] } : undefined,
       settings: features.settings,
@@ -178,7 +178,7 @@ class Swarm {
   private observeNetwork(): void {
     const { network } = this;
     network.observe({
-      wants: (kind) => kind === 'member' || kind === 'join-refused',
+      wants: (kind) => kind === 'member' || kind === 'join-refused' || kind === 'private',
       onEvent: (_at, node, event) => this.onEvent(node, event),
       onNodeChange: (_at, node, change) => this.retention.onNodeChange(node, change),
       onLinkChange: () => this.reachability.update(),
@@ -197,6 +197,7 @@ class Swarm {
   }
 
   private onEvent(node: number, event: NodeEvent): void {
+    if (event.kind === 'private') this.oracle.onPrivatePacket(event.message);
     if (event.kind === 'join-refused') this.report.fail('membership', `n${node} was refused: ${event.reason}`);
     if (event.kind !== 'member' || event.reason === 'joined') return;
     this.report.note('member', `n${node} reports ${event.member.name} as ${event.reason}`);

@@ -1,0 +1,50 @@
+// The part of the oracle that applies only in the default mode, in which all runs of a node share one sequence of IDs.
+//
+// A node that has lost its state may assign an ID again. The guarantees exclude the messages with such an ID, and the
+// node may republish the messages of that run. All other messages are checked as strictly as in a cluster.
+
+import type { Identity } from '../../support/history-checker.js';
+
+/** The IDs of one node. */
+interface Sequence {
+  /** The highest ID that any run has assigned. */
+  lastId: number;
+  /** The value of `lastId` when the node last lost its state. */
+  lastForgottenId: number;
+  readonly reusedIds: Set<number>;
+  /** Whether the current run has reused an ID. */
+  mayRepublish: boolean;
+}
+
+export class IdReuse {
+  /** The sequences by node name. Empty in a cluster. */
+  private readonly sequences = new Map<string, Sequence>();
+
+  onStarted(name: string, hasLostState: boolean): void {
+    const { lastId = 0, lastForgottenId = 0, reusedIds = new Set<number>() } = this.sequences.get(name) ?? {};
+    this.sequences.set(name, {
+      lastId,
+      lastForgottenId: hasLostState ? lastId : lastForgottenId,
+      reusedIds,
+      mayRepublish: false,
+    });
+  }
+
+  /** Records that a node has published a message or a route rumor. Returns whether it had forgotten using the ID. */
+  onAssigned(name: string, id: number): boolean {
+    const sequence = this.sequences.get(name) as Sequence;
+    sequence.lastId = Math.max(sequence.lastId, id);
+    if (id > sequence.lastForgottenId) return false;
+    sequence.reusedIds.add(id);
+    sequence.mayRepublish = true;
+    return true;
+  }
+
+  isReused({ origin, id }: Identity): boolean {
+    return this.sequences.get(origin)?.reusedIds.has(id) === true;
+  }
+
+  mayRepublish(name: string): boolean {
+    return this.sequences.get(name)?.mayRepublish === true;
+  }
+}
