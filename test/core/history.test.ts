@@ -203,6 +203,28 @@ describe('history', () => {
     expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
   });
 
+  test('a node that keeps publishing under reused IDs skips its discarded rumors and republishes', () => {
+    const network = new Network();
+    const bob = network.start(b, { settings: { maxLogEntries: 30 } });
+    for (let id = 1; id <= 100; id++) bob.receive(c, rumor('Ann', id, 'old'));
+    // The peer `c` never answers, so the wait takes the whole `historyTimeout`.
+    const ann = network.start(a, { name: 'Ann', peers: [b, c] }).wait(200);
+    const texts = Array.from({ length: 10 }, (_, index) => `new${index}`);
+    for (const text of texts) {
+      ann.publish(text);
+      network.run(1_000);
+    }
+    expect(bob.log.slice(-10)).toEqual(texts.map((text, index) => `Ann ${101 + index} ${text}`));
+  });
+
+  test('a node that has lost its log assigns no ID while a configured peer offers its earlier rumors', () => {
+    const ann = new Network().start(a, { name: 'Ann', peers: [b] });
+    for (let second = 0; second < 20; second++)
+      ann.receive(b, historyPacket('offer', range(1, 10), CAPABILITIES)).wait(1_000);
+    expect(ann.node.isSettled).toBe(false);
+    expect(ann.wait(5_000).node.isSettled).toBe(true);
+  });
+
   test.each([
     ['waits for its earlier IDs', 0],
     ['republishes a message whose ID was in use', 1_000],

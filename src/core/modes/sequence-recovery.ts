@@ -190,12 +190,18 @@ export class SequenceRecovery implements IdRecovery, Timer {
     this.request(from);
   }
 
-  /** Handles a trusted peer's reply to the request of `onCheckpoint`, which states the peer's next ID for this node. */
+  /**
+   * Handles a trusted peer's offer, which states the peer's next ID for this node. A configured peer that offers earlier
+   * rumors prolongs the wait, because a congested link can delay those rumors for any amount of time.
+   */
   onOffer(ranges: readonly HistoryRange[], from: Peer): void {
     const { name, now } = this.parts.context;
     const own = ranges.find(({ origin }) => origin === name);
-    if (own === undefined || !this.parts.peers.isTrusted(from) || now >= (this.offerDueAt ?? now)) return;
-    this.offerDueAt = now;
+    if (own === undefined || !this.parts.peers.isTrusted(from)) return;
+    const isAwaited = now < (this.offerDueAt ?? now);
+    if (isAwaited) this.offerDueAt = now;
+    else if (own.nextId <= this.nextId) return;
+    if (this.parts.peers.isConfigured(from)) this.progress = { nextId: this.nextId, at: now };
     this.onStatus(createStatus([want(name, own.nextId)], LISTED_ORIGINS), from);
   }
 

@@ -101,6 +101,7 @@ export class Broadcast {
       for (const content of contents) if (content) outbox.emit({ kind: 'client', content, destination: undefined });
     const run = this.parts.mode.issue(contents, request);
     if (run[0].kind === 'rumor') this.backlog.onPublished(run);
+    this.historyTracker?.onPublished(run);
     this.delivery.onAccepted(run.length);
     this.strategy.onPublished(run);
   }

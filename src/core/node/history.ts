@@ -57,7 +57,7 @@ import type { TombstoneScanner } from './tombstone-scanner.js';
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
 interface Wait {
   readonly origin: string;
-  /** This node's next ID for the origin. The wait is over when the next ID changes. */
+  /** This node's next ID for the origin. The wait is over when a received rumor or a gap changes the next ID. */
   readonly missingId: number;
   /** The first ID that this node wants. It exceeds `missingId` only if the node declines older history. */
   readonly wantedId: number;
@@ -141,6 +141,18 @@ export class History implements Timer {
     const { now } = this.parts.context;
     wait.fetchingSince = now;
     wait.answers.set(from, { ...this.requestFor(wait), peer: from, at: now, isFetched: false });
+  }
+
+  /**
+   * Keeps the wait for this node's earlier rumors open while the node reuses their IDs. A node that publishes more
+   * often than once per `historyTimeout` would otherwise never skip those IDs, and its peers would ignore its messages.
+   */
+  onPublished(run: RumorRun): void {
+    const { origin, id } = run[0];
+    const wait = this.waits.get(origin);
+    if (wait?.missingId !== id) return;
+    const missingId = id + run.length;
+    this.waits.set(origin, { ...wait, missingId, wantedId: Math.max(wait.wantedId, missingId) });
   }
 
   /** Makes the declined origins in a page of a version vector wait for the earlier epochs of their nodes. */
