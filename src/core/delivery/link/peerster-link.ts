@@ -199,7 +199,11 @@ export class PeersterLink extends Link implements Timer {
     this.schedule();
   }
 
-  repair({ behind }: VectorComparison, filter: GapFilter | undefined): boolean {
+  repair({ behind, status }: VectorComparison, filter: GapFilter | undefined): boolean {
+    // A neighbor that has restarted without its data waits only briefly before it reuses its IDs (I5). The window may
+    // be full of packets to its previous run, and the next probe would come too late.
+    const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && status.scope.kind === 'all' && status.want.length === 0;
+    if (mayAwaitIds && this.traffic?.unanswered[0] !== undefined) this.recover(this.parts.context.now);
     if (behind.length === 0) return false;
     const { isValidated } = this;
     const isLarge = isValidated && this.exceedsWindow(behind);
