@@ -3,6 +3,7 @@
 // A node that has lost its state may assign an ID again. The guarantees exclude the messages with such an ID, and the
 // node may republish the messages of that run. All other messages are checked as strictly as in a cluster.
 
+import type { IdRange } from '../../../src/core/protocol/packet.js';
 import type { Identity } from '../../support/history-checker.js';
 
 /** The IDs of one node. */
@@ -38,6 +39,12 @@ export class IdReuse {
     sequence.reusedIds.add(id);
     sequence.mayRepublish = true;
     return true;
+  }
+
+  /** Records the IDs for which a node sends placeholders. A placeholder is a route rumor that reuses a forgotten ID. */
+  onPlaceholders(name: string, { from, to }: IdRange): void {
+    const { lastForgottenId, reusedIds } = this.sequences.get(name) as Sequence;
+    for (let id = from; id < to && id <= lastForgottenId; id++) reusedIds.add(id);
   }
 
   isReused({ origin, id }: Identity): boolean {

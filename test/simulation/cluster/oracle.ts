@@ -159,6 +159,7 @@ export class Oracle {
     /** Whether a neighbor has returned an earlier rumor while the node was still waiting. */
     let hasResponse = false;
     const onAssigned = (id: number): void => {
+      for (const range of core.rumors.lostOwnIds) this.idReuse.onPlaceholders(name, range);
       if (this.idReuse.onAssigned(name, id)) this.checkReuse(node, id, startedAt, hasResponse);
     };
     this.idReuse.onStarted(name, hasLostState);

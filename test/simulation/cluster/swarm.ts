@@ -347,6 +347,9 @@ class Swarm {
     this.report.note(kind, `n${node} restarts${kind === 'restart' ? '' : ` with a ${kind}`}`);
     if (kind !== 'restart') disk?.replace(backup?.disk ?? new Map());
     if (this.features.has('changing limits') && this.random.chance(0.5)) this.changeLimits(node);
+    // In the default mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
+    const mayLoseMarker = kind !== 'restart' && this.features.has('default mode');
+    if (disk !== undefined && mayLoseMarker && this.random.chance(0.5)) disk.progress = undefined;
     await this.network.restart(node, 'lost');
     this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : (backup?.entries ?? []));
     this.reachability.onFault();
