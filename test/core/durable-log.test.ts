@@ -181,13 +181,14 @@ describe('restored logs', () => {
   });
 
   test('a message can replace a route rumor with the same ID that was stored before a restart', () => {
-    const node = open(entry(1), entry(4)).receive(a, rumor('Ann', 2, 'late'));
+    const node = open(entry(1), { ...entry(4), routeCount: 2 }).receive(a, rumor('Ann', 2, 'late'));
     expect(entryAt(node.node.log, 2)).toMatchObject({ id: 2, text: 'late' });
     expect(sentTo(node, 1)).toEqual(['1 text 1', '2 late', '3 ', '4 text 4']);
   });
 
   test('messages restored from disk are served in ID order even if they were logged out of order', () => {
-    expect(sentTo(open(entry(1), entry(4), entry(2)), 1)).toEqual(['1 text 1', '2 text 2', '3 ', '4 text 4']);
+    const node = open(entry(1), { ...entry(4), routeCount: 2 }, entry(2));
+    expect(sentTo(node, 1)).toEqual(['1 text 1', '2 text 2', '3 ', '4 text 4']);
   });
 
   test('a node reports a collision if a rumor has the ID of a restored message but a different payload', () => {
@@ -322,5 +323,5 @@ test('a node persists the route to an origin once all messages of that origin ha
   expect(node.node.rumors.listOriginsBeyondLog()).toEqual([]);
   node.receive(nextHop, rumor('Busy', 1, 'two'));
   storage.segments.deleteBelow(1);
-  expect(node.node.rumors.listOriginsBeyondLog()).toEqual([{ name: 'Quiet', nextId: 2, nextHop }]);
+  expect(node.node.rumors.listOriginsBeyondLog()).toEqual([{ name: 'Quiet', nextId: 2, nextHop, routes: [] }]);
 });

@@ -151,6 +151,46 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
   });
 });
 
+describe('IDs of which a log has no record', () => {
+  /** Returns a log with the messages 1 and 6 and the route rumor 5. */
+  const logOf = (origin: string) =>
+    new FakeDurableLog({ entries: [rumorEntry(origin, 1, 'one'), { ...rumorEntry(origin, 6, 'six'), routeCount: 1 }] });
+
+  test.each(['Ann', 'Dan'])('a joiner logs one gap for the unrecorded IDs of %s if no node has them', (origin) => {
+    const network = new Network();
+    const node = network.start(ann, logOf(origin));
+    network.run(10);
+    node.publish('new');
+    const joiner = network.start(cid);
+    network.run(15);
+    expect(joiner.takeEvents('gap')).toMatchObject([{ origin, firstId: 2, lastId: 4 }]);
+    expect(textsOf(joiner, origin)).toContain('6 six');
+  });
+
+  test('a joiner fetches unrecorded IDs from another node', () => {
+    const network = new Network();
+    network.start(ann, logOf('Dan'));
+    const joiner = network.start(cid);
+    network.run(2);
+    network.start(bob, new FakeDurableLog({ entries: [1, 2, 3, 4].map((id) => rumorEntry('Dan', id, 'one')) }));
+    network.run(10);
+    expect(textsOf(joiner, 'Dan')).toEqual(['1 one', '2 one', '3 one', '4 one', '6 six']);
+  });
+
+  test.each([
+    ['Ann', 8],
+    ['Dan', 2],
+  ])('a course node receives placeholders only from the origin of the IDs (%s)', (origin, nextId) => {
+    const network = new Network({ extensions: 0 });
+    const node = network.start(ann, logOf(origin));
+    network.run(10);
+    node.publish('new');
+    const joiner = network.start(cid);
+    network.run(15);
+    expect(joiner.node.nextId(origin)).toBe(nextId);
+  });
+});
+
 test('a node still serves a recovered message after it has published its next message', () => {
   const storage = new FakeDurableLog({ entries: [rumorEntry('Ann', 1, 'one')], nextOwnId: 3 });
   const network = new Network();

@@ -49,7 +49,7 @@ export function sendableRange({ mode, peers }: NodeComponents, origin: Origin, w
   return origin.holes.findRange(
     retained,
     wantedId,
-    origin.sendsPlaceholders ? (canSkip ? ['lost'] : ['lost', 'abandoned']) : [],
+    origin.sendsPlaceholders ? (canSkip ? ['lost'] : ['lost', 'abandoned', 'unknown']) : [],
   );
 }
 

@@ -4,14 +4,15 @@ import { lowerBound } from '../collections.js';
 import type { IdRange } from '../protocol/packet.js';
 
 /**
- * The reason why a node does not have a rumor. `HoleRepair` asks the peers for every kind but `skipped`.
+ * The reason why a node does not have a rumor. `HoleRepair` asks the peers for every kind but `skipped` and `unknown`.
  *
  * - `skipped`: The log has a gap for the ID, so the rumor must never be delivered.
+ * - `unknown`: Nothing records what the ID was. The log has no position for a copy, and may have delivered the message.
  * - `damaged`: The record of the message is unreadable, and readers are waiting for a copy.
  * - `abandoned`: The record is unreadable and no peer has supplied a copy, so readers receive a gap.
  * - `lost`: This node has used the ID, but its log, for example an old backup, has no record of it.
  */
-export type HoleKind = 'skipped' | 'damaged' | 'abandoned' | 'lost';
+export type HoleKind = 'skipped' | 'unknown' | 'damaged' | 'abandoned' | 'lost';
 
 export interface Hole extends IdRange {
   readonly kind: HoleKind;
@@ -33,7 +34,7 @@ export class Holes {
 
   /** Returns the first ID at or after `id` that a peer could restore. */
   findRepairable(id = 0): number | undefined {
-    const hole = this.list.find(({ kind, to }) => kind !== 'skipped' && to > id);
+    const hole = this.list.find(({ kind, to }) => kind !== 'skipped' && kind !== 'unknown' && to > id);
     return hole && Math.max(id, hole.from);
   }
 

@@ -33,6 +33,8 @@ interface Acceptance<From> {
   readonly at: number;
   /** The key under which the `RetryFilter` has recorded the message. Set only in a log on a disk. */
   readonly requestKey?: number | undefined;
+  /** Number of consecutive route rumors that directly precede the message in its origin. Undefined means 0. */
+  readonly routeCount?: number | undefined;
 }
 
 /** Anything that a node delivers to its users. */
@@ -77,6 +79,7 @@ export interface EntrySummary {
   /** Publication time of a message in a cluster, in Unix milliseconds. */
   readonly publishedAt?: number | undefined;
   readonly requestKey?: number | undefined;
+  readonly routeCount?: number | undefined;
 }
 
 export function summarize(entry: DurableEntry<unknown>): EntrySummary {
@@ -86,12 +89,12 @@ export function summarize(entry: DurableEntry<unknown>): EntrySummary {
     const { origin, id } = entry.rumor;
     return { kind: 'route', origin, firstId: id, id, topic: '', size: 0 };
   }
-  const { message, requestKey } = entry;
+  const { message, requestKey, routeCount } = entry;
   const { kind, origin, content } = message;
   const id = message.kind === 'rumor' ? message.id : 0;
   const publishedAt = message.kind === 'rumor' ? message.cluster?.publishedAt : undefined;
   const { topic } = content.attributes;
-  return { kind, origin, firstId: id, id, topic, size: messageSize(message), publishedAt, requestKey };
+  return { kind, origin, firstId: id, id, topic, size: messageSize(message), publishedAt, requestKey, routeCount };
 }
 
 /** Returns the `EntrySummary.size` of an entry without creating a summary. */

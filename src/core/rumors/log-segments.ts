@@ -30,6 +30,11 @@ export interface LogSegments {
   seek(position: number, selector: Selector, step: 1 | -1): number | undefined;
   /** Returns the position of a message, `NOT_LOGGED`, or undefined if the index is not in memory. */
   locate(origin: string, id: number, mode: ReadMode): number | undefined;
+  /**
+   * Returns the ID of the origin's next message after `id`, minus the message's `routeCount`. Returns Infinity if there
+   * is no such message, or undefined if the index is not in memory.
+   */
+  findRunStart(origin: string, id: number, mode: ReadMode): number | undefined;
   /** See `Origin.positionFrom`. */
   positionFrom(origin: string, id: number): number;
   /** See `Origin.countMessagesFrom`. */

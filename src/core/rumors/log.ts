@@ -347,7 +347,7 @@ export interface DurableLog {
    * ID, but the current log has no record of it.
    */
   onConflict(): void;
-  /** Persists the state of an origin that has just been removed, or has been added again. */
+  /** Persists the state of an origin at once, instead of with the next periodic update. */
   persistOrigin?(origin: RestoredOrigin): void;
   /** Deletes everything that is stored about a removed origin, except for its messages. Saves the horizon first. */
   forgetOrigin?(name: string, horizon: number | undefined): void;
@@ -396,8 +396,10 @@ export interface RestoredState {
 /** The persisted state of an origin, apart from its messages. */
 export interface RestoredOrigin {
   readonly name: string;
-  /** The next expected ID. Lower IDs without a message belong to route rumors. */
+  /** The next expected ID. */
   readonly nextId: number;
+  /** See `Origin.listRoutes`. */
+  readonly routes?: readonly IdRange[];
   /** The next hop of the route to the origin, if a route was known. */
   readonly nextHop: Peer | undefined;
   /** Publication time of the origin's newest rumor, in Unix milliseconds. Known only in a cluster. */

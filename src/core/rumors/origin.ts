@@ -1,11 +1,9 @@
 // The rumors that a node has accepted from one origin. The messages themselves are in the log.
 //
-// Route rumors are stored implicitly, because they would otherwise fill the memory of an idle network. Any ID from
-// `firstRetainedId` up to `nextId` that has no stored message is a route rumor. As an exception, a route rumor with an
-// original encoding or with cluster fields is kept while it is the origin's last
-// rumor.
-//
-// The other exception is `holes`, the IDs whose rumors the node has skipped or can no longer read.
+// Each ID from `firstRetainedId` up to `nextId` is a message, a recorded route rumor or a hole. Route rumors are recorded
+// as runs of IDs, because they would otherwise fill the memory of an idle network. The log entry of a message counts the
+// route rumors directly before it. The origin keeps the runs that no message follows. An ID without any record becomes a
+// hole when it is first read, because it may have been a message.
 //
 // Invariants:
 // 1. `nextId` never decreases.
@@ -25,8 +23,12 @@ import {
 } from '../protocol/packet.js';
 import { type HoleKind, Holes } from './holes.js';
 import type { MessageLog } from './log.js';
+import { summarize } from './log-entry.js';
 import { NOT_LOGGED, type ReadMode } from './log-segments.js';
 import { MessageIndex } from './message-index.js';
+
+/** Maximum length of `Origin.earlierRoutes`. Older runs become holes, unless a message has recorded them. */
+const MAX_EARLIER_ROUTE_RUNS = 64;
 
 /** The sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
@@ -35,6 +37,8 @@ export class Origin {
   firstRetainedId = 1;
   /** The ID after the origin's last message. */
   nextMessageId = 1;
+  /** Number of consecutive route rumors directly before `nextId`. */
+  routeCount = 0;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
@@ -48,6 +52,8 @@ export class Origin {
   sendsPlaceholders = false;
   /** Whether the newest rumor is older than `originExpiry` (see origin-expiry.ts). */
   isSilent = false;
+  /** The runs of route rumors that end at a hole or were restored. Only declared, so that it takes no space. */
+  declare private earlierRoutes?: readonly IdRange[];
   /** Undefined if the log has segments, which index the messages. */
   private messages: MessageIndex | undefined;
   /** The newest rumor, if it is a route rumor with fields that `routeRumor` could not recreate. */
@@ -97,9 +103,70 @@ export class Origin {
     if (id >= this.nextId || id < this.firstRetainedId || this.isMissing(id)) return undefined;
     const position = this.locate(id, mode);
     if (position === undefined) return undefined;
-    if (position < this.log.oldest) return this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id);
+    if (position < this.log.oldest) return this.getRouteRumor(id, mode);
     const entry = this.log.read(position, mode);
     return entry?.kind === 'gap' ? undefined : (entry?.message as MessageRumor | undefined);
+  }
+
+  /** Returns whether the log has a message with this ID, or undefined until an index has been loaded. */
+  isLogged(id: number): boolean | undefined {
+    const position = this.locate(id, 'peer');
+    return position === undefined ? undefined : position >= this.log.oldest;
+  }
+
+  /** Handles an ID that has no message in the log. Opens a hole if no route rumor is recorded for the ID either. */
+  private getRouteRumor(id: number, mode: ReadMode): RouteRumor | undefined {
+    if (this.holes?.find(id)?.kind === 'lost') return routeRumor(this.name, id); // See `sendsPlaceholders`.
+    const start = this.findRunStart(id, mode);
+    if (start === undefined) return undefined;
+    if (start <= id) return this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id);
+    const to = Math.min(start, this.holes?.list.find(({ from }) => from > id)?.from ?? start);
+    if (mode !== 'inspection') this.setHole({ from: id, to }, 'unknown');
+    return undefined;
+  }
+
+  /**
+   * Returns the start of the run of route rumors that includes `id`. If there is no such run, returns the next ID that
+   * has a record, or `nextId`. Returns undefined until an index has been loaded.
+   */
+  private findRunStart(id: number, mode: ReadMode): number | undefined {
+    let start = this.nextId - this.routeCount;
+    for (const { from, to } of this.earlierRoutes ?? []) if (to > id) start = Math.min(start, from);
+    if (start <= id) return start;
+    const logged = this.findLoggedRunStart(id, mode);
+    return logged === undefined ? undefined : Math.min(start, logged);
+  }
+
+  /** See `LogSegments.findRunStart`. */
+  private findLoggedRunStart(id: number, mode: ReadMode): number | undefined {
+    if (this.log.segments !== undefined) return this.log.segments.findRunStart(this.name, id, mode);
+    const position = this.messages?.findFrom(id + 1);
+    if (position === undefined) return Number.POSITIVE_INFINITY;
+    const next = summarize(this.log.at(position));
+    return next.id - (next.routeCount ?? 0);
+  }
+
+  /** Returns the number of route rumors directly before a message that replaces a route rumor or a lost ID. */
+  countRoutesBefore(id: number): number {
+    const start = this.earlierRoutes?.find(({ to }) => to === id)?.from ?? this.findRunStart(id, 'cached') ?? id;
+    return Math.max(0, id - start);
+  }
+
+  /** Returns the retained runs of route rumors that no message follows. */
+  listRoutes(): readonly IdRange[] {
+    const runs = [...(this.earlierRoutes ?? []), { from: this.nextId - this.routeCount, to: this.nextId }];
+    return runs.filter(({ from, to }) => to > Math.max(from, this.firstRetainedId));
+  }
+
+  /** Records that a range of IDs below `nextId` belongs to route rumors. */
+  addRoutes({ from, to }: IdRange): void {
+    const run = { from, to };
+    const others: IdRange[] = [];
+    for (const other of this.listRoutes())
+      if (other.to < from || other.from > to) others.push(other);
+      else [run.from, run.to] = [Math.min(run.from, other.from), Math.max(run.to, other.to)];
+    if (run.to === this.nextId) this.routeCount = run.to - Math.max(run.from, this.nextMessageId);
+    this.earlierRoutes = [...others, run].filter((each) => each.to < this.nextId).slice(-MAX_EARLIER_ROUTE_RUNS);
   }
 
   /** Advances past a rumor, whose ID must equal `nextId`. A message must also be passed to `index`. */
@@ -108,11 +175,13 @@ export class Origin {
       next.raw === undefined ? next.cluster !== undefined : next.raw.length <= LIMITS.routeRumorBytes;
     this.lastRoute = next.kind === 'routeRumor' && isWorthKeeping ? next : undefined;
     this.nextId = next.id + 1;
+    this.routeCount = next.kind === 'routeRumor' ? this.routeCount + 1 : 0;
   }
 
   /** Records where the log stores a message. The message may take the place of a route rumor with the same ID. */
   index(id: number, position: number): void {
     this.nextMessageId = Math.max(this.nextMessageId, id + 1);
+    this.routeCount = Math.min(this.routeCount, this.nextId - this.nextMessageId);
     if (this.log.segments === undefined) (this.messages ??= new MessageIndex()).add(id, position);
   }
 
@@ -131,8 +200,17 @@ export class Origin {
   skipTo(nextId: number): void {
     if (this.hasMessages) this.setHole({ from: this.nextId, to: nextId }, 'skipped');
     else this.evictThrough(nextId - 1);
+    this.jumpTo(nextId);
+  }
+
+  /** Raises `nextId` without recording anything about the IDs in between. */
+  private jumpTo(nextId: number): void {
+    const { nextId: to, routeCount } = this;
+    if (nextId <= to) return;
     this.nextId = nextId;
+    this.routeCount = 0;
     this.lastRoute = undefined;
+    if (routeCount > 0) this.addRoutes({ from: to - routeCount, to });
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
@@ -141,9 +219,9 @@ export class Origin {
     this.continueAt(lastId + 1, nextHop);
   }
 
-  /** Restores the persisted next ID and route. IDs below `nextId` that have no message are route rumors. */
+  /** Restores the persisted next ID and route. */
   continueAt(nextId: number, nextHop: Peer | undefined): void {
-    this.nextId = Math.max(this.nextId, nextId);
+    this.jumpTo(nextId);
     const freshness = Math.max(1, 2 * (nextId - 1));
     if (nextHop === undefined || freshness < this.freshness) return;
     this.nextHop = nextHop;

@@ -9,7 +9,7 @@
 //    rumor, because a reference node reused the ID or because the message had been lost.
 // 2. A message is appended to the log in the step that accepts it, and is evicted from its `Origin` when the log evicts
 //    it.
-// 3. Every ID below an origin's next ID was accepted, belongs to a route rumor, or is covered by a gap in the log.
+// 3. Every ID below an origin's next ID was accepted, is covered by a gap in the log, or is a lost ID of this node.
 
 import { append } from '../collections.js';
 import { type Content } from '../protocol/content.js';
@@ -187,6 +187,7 @@ export class RumorStore {
     const { outbox, now } = this.context;
     const lastId = nextId - 1;
     this.reorderBuffer?.removeBelow(name, nextId);
+    if (origin.routeCount > 0) this.persistRoutes(origin);
     origin.skipTo(nextId);
     this.version++;
     this.log.append({ kind: 'gap', origin: name, gap: { firstId, lastId, reason }, receivedFrom: from, at: now });
@@ -341,7 +342,7 @@ export class RumorStore {
     for (const origin of origins) {
       this.listener.onOriginRemoved(origin);
       for (const hole of origin.holes?.list ?? []) durable?.segments.damage?.abandon(origin.name, hole);
-      durable?.persistOrigin?.({ ...this.describe(origin), nextHop: undefined, isRemoved: true });
+      durable?.persistOrigin?.({ ...this.describe(origin), nextHop: undefined, routes: [], isRemoved: true });
     }
     const names = new Set(removed);
     this.origins = this.origins.filter(({ name }) => !names.has(name));
@@ -376,7 +377,15 @@ export class RumorStore {
 
   private describe(origin: Origin): RestoredOrigin {
     const { name, nextId, nextHop } = origin;
-    return { name, nextId, nextHop, publishedAt: this.policy.publishedAtOf?.(origin) };
+    return { name, nextId, nextHop, routes: origin.listRoutes(), publishedAt: this.policy.publishedAtOf?.(origin) };
+  }
+
+  /** Saves route rumors that the node would not fetch again after a crash, because its log continues beyond them. */
+  private persistRoutes(origin: Origin): void {
+    if (this.log.durable === undefined) return;
+    // After a restart, the node must wait again for any lost IDs that follow the last route rumor.
+    const nextId = Math.max(1, ...origin.listRoutes().map(({ to }) => to));
+    this.log.durable.persistOrigin?.({ ...this.describe(origin), nextId });
   }
 
   private openTombstones(): Tombstones {
@@ -474,10 +483,11 @@ export class RumorStore {
         origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
       else origin.evictThrough(lastId);
     }
-    for (const { name, nextId, nextHop, publishedAt } of origins) {
+    for (const { name, nextId, nextHop, routes = [], publishedAt } of origins) {
       if (!isLive(name)) continue;
       const origin = this.admit(name, nextHop);
       origin.continueAt(nextId, nextHop);
+      for (const run of routes) origin.addRoutes(run);
       this.policy.recordPublication?.(origin, publishedAt);
     }
   }
@@ -503,21 +513,26 @@ export class RumorStore {
       return 'collision';
     }
     this.version++;
-    this.record(origin, rumor, from);
+    this.record(origin, rumor, from, origin.countRoutesBefore(rumor.id));
     return 'replaced';
   }
 
   private receiveLost(own: Origin, rumor: Rumor, from: Peer): ReceiveResult {
     // The peer may only have returned a placeholder.
     if (rumor.kind === 'routeRumor' && own.sendsPlaceholders) return 'known';
+    // The lost IDs are saved periodically, so an earlier run may have recovered the message already.
+    const isLogged = own.isLogged(rumor.id);
+    if (isLogged === undefined) return 'known';
     const range = { from: rumor.id, to: rumor.id + 1 };
     own.setHole(range, undefined);
-    // The lost IDs are saved periodically, so an earlier run may have recovered the message already.
-    const stored = own.get(rumor.id);
-    if (stored === undefined) this.markMissing(own, range, 'lost');
-    if (rumor.kind === 'routeRumor' || stored?.kind !== 'routeRumor') return 'known';
-    this.record(own, rumor, from);
-    return 'recovered';
+    if (isLogged) return 'known';
+    if (rumor.kind === 'rumor') {
+      this.record(own, rumor, from, own.countRoutesBefore(rumor.id));
+      return 'recovered';
+    }
+    own.addRoutes(range);
+    this.persistRoutes(own);
+    return 'known';
   }
 
   private bufferRumor(rumor: Rumor, nextId: number, from: Peer): ReceiveResult {
@@ -559,24 +574,27 @@ export class RumorStore {
   private accept(origin: Origin, run: RumorRun, from: Peer | undefined): void {
     this.policy.onAccepted?.(origin, lastOf(run));
     for (const rumor of run) {
+      const { routeCount } = origin;
       origin.advance(rumor);
       this.version++;
-      if (rumor.kind === 'rumor') this.record(origin, rumor, from);
-      else if (origin.name === this.context.origin)
+      if (rumor.kind === 'rumor') this.record(origin, rumor, from, routeCount);
+      else if (origin.name === this.context.origin) {
+        this.persistRoutes(origin);
         this.log.persist({ kind: 'route', rumor, receivedFrom: from, at: this.context.now });
+      }
     }
   }
 
-  private record(origin: Origin, message: MessageRumor, receivedFrom: Peer | undefined): void {
+  private record(origin: Origin, message: MessageRumor, receivedFrom: Peer | undefined, routeCount: number): void {
     const retries = message.cluster?.requestId ? this.policy.retries : undefined;
     const requestKey = retries?.keyOf(message);
     const kind = requestKey !== undefined && retries?.add(requestKey) ? 'retry' : 'message';
     origin.index(message.id, this.log.next);
     const at = this.context.now;
     // The index identifies a damaged retry by the absence of its key.
-    if (requestKey === undefined || kind === 'retry' || this.log.durable === undefined)
-      this.log.append({ kind, message, receivedFrom, at });
-    else this.log.append({ kind, message, receivedFrom, at, requestKey });
+    const key = kind === 'retry' || this.log.durable === undefined ? undefined : requestKey;
+    if (key === undefined && routeCount === 0) this.log.append({ kind, message, receivedFrom, at });
+    else this.log.append({ kind, message, receivedFrom, at, requestKey: key, routeCount: routeCount || undefined });
   }
 }
 

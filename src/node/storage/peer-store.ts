@@ -1,4 +1,4 @@
-// Persists a node's peers and its per-origin state (next ID and next hop) as metadata records in the log,
+// Persists a node's peers and its per-origin state (next ID, route rumors and next hop) as metadata records in the log,
 // so that a restarted node can reach the network immediately.
 
 import type { Node } from '../../core/node.js';
@@ -38,6 +38,7 @@ interface StoredOrigin {
   /** Publication time of the origin's newest rumor in Unix milliseconds, or 0 if it is unknown. */
   readonly publishedAt: number;
   readonly isRemoved: boolean;
+  readonly routes: readonly (readonly [from: number, to: number])[];
 }
 
 /**
@@ -85,9 +86,10 @@ export class PeerStore {
   }
 
   listOrigins(peerOf: (address: string) => Peer): RestoredOrigin[] {
-    return Array.from(this.origins, ([name, { nextId, nextHop, publishedAt, isRemoved }]) => ({
+    return Array.from(this.origins, ([name, { nextId, nextHop, publishedAt, isRemoved, routes }]) => ({
       name,
       nextId,
+      routes: routes.map(([from, to]) => ({ from, to })),
       nextHop: nextHop === '' ? undefined : peerOf(nextHop),
       publishedAt: publishedAt || undefined,
       isRemoved,
@@ -157,28 +159,36 @@ export class PeerStore {
 
   /** Records the state of an origin if it has changed. */
   recordOrigin(origin: RestoredOrigin, minAdvance = 1, minAdvanceMs = 0): void {
-    const { name, nextId, nextHop, publishedAt = 0, isRemoved = false } = origin;
+    const { name, nextId, nextHop, publishedAt = 0, isRemoved = false, routes = [] } = origin;
     const stored = this.origins.get(name);
     const known = {
       nextId,
       nextHop: nextHop === undefined ? '' : formatAddress(nextHop),
       publishedAt,
       isRemoved,
+      routes: routes.map(({ from, to }) => [from, to] as const),
     };
-    const isSame = stored?.nextHop === known.nextHop;
+    const isSame =
+      stored?.nextHop === known.nextHop && (minAdvance > 1 || stored.routes.join() === known.routes.join());
     const isRecent = isSame && nextId - stored.nextId < minAdvance && publishedAt - stored.publishedAt <= minAdvanceMs;
     if (isRecent && stored.isRemoved === isRemoved) return;
     this.origins.set(name, known);
-    const optional = [publishedAt, Number(isRemoved)];
+    const optional = [publishedAt, Number(isRemoved), ...known.routes];
     while (optional.length > 0 && !optional.at(-1)) optional.pop();
     this.store.setMetadata(ORIGIN_PREFIX + name, JSON.stringify([nextId, known.nextHop, ...optional]));
   }
 }
 
 /** A `StoredOrigin` as it is written to the log. Optional fields at the end are omitted if they are 0. */
-type OriginRecord = [nextId: number, nextHop: string, publishedAt?: number, removed?: number];
+type OriginRecord = [
+  nextId: number,
+  nextHop: string,
+  publishedAt?: number,
+  removed?: number,
+  ...routes: StoredOrigin['routes'],
+];
 
 function parseOrigin(value: string, forgetPeers: boolean): StoredOrigin {
-  const [nextId, nextHop, publishedAt = 0, removed = 0] = JSON.parse(value) as OriginRecord;
-  return { nextId, nextHop: forgetPeers ? '' : nextHop, publishedAt, isRemoved: removed === 1 };
+  const [nextId, nextHop, publishedAt = 0, removed = 0, ...routes] = JSON.parse(value) as OriginRecord;
+  return { nextId, nextHop: forgetPeers ? '' : nextHop, publishedAt, isRemoved: removed === 1, routes };
 }

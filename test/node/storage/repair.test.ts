@@ -1,7 +1,7 @@
 // Tests how a running node handles damaged records, and how its peers get past them.
 
 import { describe, expect, test } from 'vitest';
-import { rumor } from '../../../src/core/protocol/packet.js';
+import { type Rumor, routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { repairName, segmentName } from '../../../src/node/storage/log/segment.js';
 import { NodeHarness, peer } from '../../core/node-harness.js';
@@ -12,13 +12,13 @@ import { StorageHarness } from './storage-harness.js';
 
 const IDS = range(1, 200);
 const TEXTS = IDS.map((id) => `<${id}>`);
-const RUMORS = IDS.map((id) => rumor('Bob', id, `<${id}>`.padEnd(100)));
+const RUMORS: readonly Rumor[] = IDS.map((id) => rumor('Bob', id, `<${id}>`.padEnd(100)));
 
 /** Returns the disk of a stopped node that has Bob's messages in several segments. */
-function fillDisk(): TestLogDisk {
+function fillDisk(rumors = RUMORS): TestLogDisk {
   const disk = new TestLogDisk();
   const ann = new StorageHarness(disk, { seed: 1 });
-  for (const each of RUMORS) ann.node.receive(peer(2), each);
+  for (const each of rumors) ann.node.node.rumors.receive([each], peer(2));
   ann.save();
   ann.close();
   return disk.afterKill();
@@ -131,6 +131,20 @@ describe('a node with a damaged log', () => {
     const joiner = star.add(3, []);
     star.run(8);
     expect(read(joiner)).toEqual(withGaps('unavailable', ids));
+  });
+
+  test('a joiner logs a gap for a message that the rebuilt index of its neighbor cannot place', () => {
+    // The route rumor of Dan claims the row of Bob's damaged message.
+    const dan = [rumor('Dan', 1, 'first'), routeRumor('Dan', 2), rumor('Dan', 3, '<0> '), rumor('Dan', 4, 'last')];
+    const rumors = [...dan.slice(0, 3), ...RUMORS.slice(0, 2), ...dan.slice(3), ...RUMORS.slice(2)];
+    const disk = flip(fillDisk(rumors), 0, 2);
+    const index = disk.indexes.files.get(1) as Uint8Array;
+    index.fill(0, 4, 8); // The rows can no longer be found, but the summary is intact.
+    const star = new Star(disk);
+    const joiner = star.add(3, []);
+    star.run(15);
+    expect(joiner.takeEvents('gap')).toContainEqual(expect.objectContaining({ origin: 'Bob', firstId: 2, lastId: 2 }));
+    expect(joiner.node.nextId('Bob')).toBe(201);
   });
 
   test('a joiner receives the messages that were unreadable only for a while', () => {

@@ -166,8 +166,9 @@ export class CourseLink extends Link {
         this.isWaitingForPacer = true;
         break;
       }
-      // The range includes an abandoned message only if the peer needs a placeholder.
-      const rumor = origin.holes?.find(id)?.kind === 'abandoned' ? routeRumor(origin.name, id) : origin.get(id);
+      // The range includes these kinds of holes only if the peer needs a placeholder.
+      const hole = origin.holes?.find(id)?.kind;
+      const rumor = hole === 'abandoned' || hole === 'unknown' ? routeRumor(origin.name, id) : origin.get(id);
       // The rumor is being read from disk. Try again shortly, in the same way as after a pause for the rate limit.
       if (rumor === undefined) this.isWaitingForPacer = true;
       if (rumor === undefined || !this.monger(origin, rumor)) break;

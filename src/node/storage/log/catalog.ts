@@ -20,6 +20,8 @@ export interface OriginExtent {
   firstId: number;
   lastId: number;
   count: number;
+  /** The `routeCount` of the message with the lowest ID. */
+  routeCount: number;
   /** Address of the peer that delivered the first message, or undefined if this node published it. */
   readonly firstSender: string | undefined;
   /** The sender and the publication time of the message with the highest ID. */
@@ -55,7 +57,7 @@ export class SegmentSummary {
 
   /** Adds the next entry. Returns its extent if it is a rumor. */
   add(entry: EntrySummary, row: IndexRow, sender: string | undefined): OriginExtent | undefined {
-    const { kind, origin, firstId, id, publishedAt } = entry;
+    const { kind, origin, firstId, id, publishedAt, routeCount = 0 } = entry;
     const slot = (this.index as SegmentIndex).add(row);
     const position = this.end++;
     this.size += entry.size;
@@ -70,6 +72,7 @@ export class SegmentSummary {
         firstId,
         lastId: id,
         count: 0,
+        routeCount,
         firstSender: sender,
         lastSender: sender,
         publishedAt,
@@ -78,6 +81,7 @@ export class SegmentSummary {
       this.extents.push(extent);
     }
     extent.count++;
+    if (id < extent.firstId) extent.routeCount = routeCount;
     extent.firstId = Math.min(extent.firstId, id);
     if (id < extent.lastId) return extent;
     extent.lastId = id;
@@ -124,6 +128,7 @@ export function toIndexRow(entry: StoredSummary, offset: number, size: number): 
     offset,
     size,
     detail,
+    routeCount: entry.routeCount,
   };
 }
 

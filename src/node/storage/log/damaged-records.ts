@@ -123,6 +123,7 @@ export class DamagedRecords implements RepairableRecords {
       receivedFrom: formatAddress(from),
       at,
       requestKey: row.detail || undefined,
+      routeCount: row.routeCount,
     });
     this.unsavedBytes += messageSize(message);
     this.onRestored(record);

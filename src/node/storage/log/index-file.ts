@@ -18,7 +18,9 @@ import { SegmentIndex } from './segment-index.js';
 const CHUNK_HEADER_BYTES = 8;
 const TRAILER_BYTES = 4;
 /** Upper bound on the size of a row without the characters of its origin. */
-const MAX_ROW_BYTES = 32;
+const MAX_ROW_BYTES = 37;
+/** The bit of a row's label that is set if the row ends with a `routeCount`. */
+const HAS_ROUTE_COUNT = 1 << 14;
 /** Checksum seed of the head and the summary, which must be verifiable even if the segment's salt is damaged. */
 const UNSALTED_SEED = 0x7375_6d6d;
 
@@ -83,8 +85,8 @@ export function encodeIndex(
   bytes.set(head);
   let [end, origins, recordEnd] = [head.length + CHUNK_HEADER_BYTES, from.origins, 0];
   for (let row = from.rows; row < endRow; row++) {
-    const { kind, topicKey, slot, id, offset, size, detail } = index.at(row);
-    end = writeVarint(bytes, end, ENTRY_KINDS.indexOf(kind) | (topicKey << 2));
+    const { kind, topicKey, slot, id, offset, size, detail, routeCount } = index.at(row);
+    end = writeVarint(bytes, end, ENTRY_KINDS.indexOf(kind) | (topicKey << 2) | (routeCount ? HAS_ROUTE_COUNT : 0));
     end = writeVarint(bytes, end, slot);
     // The first row of each origin includes the origin's name.
     if (slot === origins) {
@@ -96,6 +98,7 @@ export function encodeIndex(
     end = writeVarint(bytes, end, offset - recordEnd);
     end = writeVarint(bytes, end, size);
     end = writeVarint(bytes, end, detail);
+    if (routeCount) end = writeVarint(bytes, end, routeCount);
     recordEnd = offset + size;
   }
   frameChunk(bytes.subarray(head.length, end), segment.salt + from.bytes + head.length);
@@ -128,7 +131,9 @@ function decodeRows(reader: ProtobufReader, end: number, index: SegmentIndex): v
     const id = reader.uint32();
     const offset = recordEnd + reader.uint32();
     const size = reader.uint32();
-    index.add({ kind, origin, id, topicKey: label >>> 2, offset, size, detail: reader.uint53() });
+    const detail = reader.uint53();
+    const routeCount = label & HAS_ROUTE_COUNT ? reader.uint32() : undefined;
+    index.add({ kind, origin, id, topicKey: (label & ~HAS_ROUTE_COUNT) >>> 2, offset, size, detail, routeCount });
     recordEnd = offset + size;
   }
 }
@@ -212,13 +217,23 @@ interface SummaryJson extends Pick<StoredSegment, 'salt' | 'start' | 'end' | 'si
     firstSender: string | null,
     lastSender: string | null,
     publishedAt: number | null,
+    routeCount?: number,
   ])[];
 }
 
 function toJson({ salt, start, end, size, lastAt, gaps, keys, extents }: StoredSegment): SummaryJson {
   const rows = extents.map(
-    ({ origin, position, firstId, lastId, count, firstSender = null, lastSender = null, publishedAt = null }) =>
-      [origin, position, firstId, lastId, count, firstSender, lastSender, publishedAt] as const,
+    ({
+      origin,
+      position,
+      firstId,
+      lastId,
+      count,
+      firstSender = null,
+      lastSender = null,
+      publishedAt = null,
+      routeCount,
+    }) => [origin, position, firstId, lastId, count, firstSender, lastSender, publishedAt, routeCount] as const,
   );
   return { salt, start, end, size, lastAt, gaps, keys: [...(keys ?? [])], extents: rows };
 }
@@ -235,16 +250,19 @@ function fromJson(number: number, json: SummaryJson, strings: Map<string, string
   segment.lastAt = json.lastAt;
   segment.gaps = json.gaps;
   segment.keys = Uint32Array.from(json.keys);
-  segment.extents = json.extents.map(([origin, position, firstId, lastId, count, first, last, publishedAt]) => ({
-    segment,
-    origin: share(origin),
-    position,
-    firstId,
-    lastId,
-    count,
-    firstSender: first === null ? undefined : share(first),
-    lastSender: last === null ? undefined : share(last),
-    publishedAt: publishedAt ?? undefined,
-  }));
+  segment.extents = json.extents.map(
+    ([origin, position, firstId, lastId, count, first, last, publishedAt, routes]) => ({
+      segment,
+      origin: share(origin),
+      position,
+      firstId,
+      lastId,
+      count,
+      routeCount: routes ?? 0,
+      firstSender: first === null ? undefined : share(first),
+      lastSender: last === null ? undefined : share(last),
+      publishedAt: publishedAt ?? undefined,
+    }),
+  );
   return segment;
 }

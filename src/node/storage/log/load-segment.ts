@@ -3,7 +3,6 @@
 // If a record and its row are both lost, the positions of the intact records still show how many entries are missing.
 // The IDs that each origin skips across the damage then identify those entries.
 
-import type { LoggedGap } from '../../../core/rumors/log.js';
 import { ANY_TOPIC_KEY } from '../../../core/rumors/log-selection.js';
 import { isTemporaryError } from '../disk-full.js';
 import { toIndexRow } from './catalog.js';
@@ -79,34 +78,33 @@ export function* completeRows(
 const UNIDENTIFIED_ROW = { kind: 'gap', origin: '', id: 0, topicKey: ANY_TOPIC_KEY, size: 0, detail: 0 } as const;
 
 /**
- * Assigns the IDs that are missing from the rows to the rows without an origin, in the order of each origin.
+ * Assigns the IDs that are missing from the rows to the rows without an origin, in the order of each origin. If
+ * there are too few rows, the highest IDs get them, because a run of route rumors precedes the message that recorded it.
+ * The other IDs have no record, which makes them holes (see origin.ts).
  *
  * @param firstIds Each origin's next ID before the segment.
  * @param endIds Each origin's next ID after the segment, as far as it is known.
- * @returns The IDs for which no row was left. They may belong to route rumors or to lost messages.
  */
 export function identifyRows(
   rows: IndexRow[],
   firstIds: ReadonlyMap<string, number>,
   endIds: ReadonlyMap<string, number>,
-): LoggedGap[] {
+): void {
   const unidentified: number[] = [];
-  const surplus: LoggedGap[] = [];
   const origins = new Map<string, { readonly nextId: number; readonly passed: number }>();
   const advance = (origin: string, endId: number, nextId: number): void => {
-    let { nextId: id, passed } = origins.get(origin) ?? { nextId: firstIds.get(origin) ?? 1, passed: 0 };
-    const hasCrossedDamage = passed < unidentified.length;
-    for (; id < endId && passed < unidentified.length; passed++) {
-      const at = unidentified[passed] as number;
-      const row = rows[at] as IndexRow;
-      if (row.origin === '') rows[at] = { ...row, kind: 'rumor', origin, id: id++ };
+    const { nextId: id, passed } = origins.get(origin) ?? { nextId: firstIds.get(origin) ?? 1, passed: 0 };
+    const free: number[] = [];
+    for (let next = passed; free.length < endId - id && next < unidentified.length; next++) {
+      const at = unidentified[next] as number;
+      if (rows[at]?.origin === '') free.push(at);
     }
-    if (hasCrossedDamage && id < endId) surplus.push({ origin, firstId: id, lastId: endId - 1 });
+    for (const [rank, at] of free.entries())
+      rows[at] = { ...(rows[at] as IndexRow), kind: 'rumor', origin, id: endId - free.length + rank };
     origins.set(origin, { nextId: Math.max(id, nextId), passed: unidentified.length });
   };
-  for (const [at, { kind, origin, id, detail }] of rows.entries())
+  for (const [at, { kind, origin, id, detail, routeCount = 0 }] of rows.entries())
     if (origin === '') unidentified.push(at);
-    else if (id > 0) advance(origin, kind === 'gap' ? detail : id, id + 1);
+    else if (id > 0) advance(origin, kind === 'gap' ? detail : id - routeCount, id + 1);
   for (const [origin, endId] of endIds) advance(origin, endId, endId);
-  return surplus;
 }

@@ -385,8 +385,7 @@ class LogRecovery {
     const { link, summary, firstIds } = scan;
     const count = link.next?.head && link.next.head.start.position - summary.position;
     const rows = readNow(completeRows(this.disk, summary, this.storedIndexOf(scan), count));
-    // Peers must not receive a route rumor for an ID that may have had a message.
-    summary.gaps.push(...identifyRows(rows, firstIds, this.readSnapshot(link.next)?.nextIds ?? new Map()));
+    identifyRows(rows, firstIds, this.readSnapshot(link.next)?.nextIds ?? new Map());
     return rows;
   }
 
@@ -451,8 +450,8 @@ function hasPlaceholders({ keys }: StoredSegment): boolean {
   return keys?.some((key, at) => at % 2 === 0 && key === ANY_TOPIC_KEY) === true;
 }
 
-function summarizeRow({ kind, origin, id, detail, size }: IndexRow): EntrySummary {
-  return { kind, origin, id, firstId: kind === 'gap' ? detail : id, topic: '', size };
+function summarizeRow({ kind, origin, id, detail, size, routeCount }: IndexRow): EntrySummary {
+  return { kind, origin, id, firstId: kind === 'gap' ? detail : id, topic: '', size, routeCount };
 }
 
 /** The value of a `nextId` record that removes its origin from the state of the log. */

@@ -67,6 +67,7 @@ const METADATA = 0x4a;
 const RUMOR = 0x52;
 const REQUEST_KEY = 0x58;
 const POSITION = 0x60;
+const ROUTE_COUNT = 0x68;
 const FIRST_ID = 0x78;
 const IS_RETRY = 0xb8;
 const DATA = 0xc2;
@@ -90,9 +91,10 @@ export function withAcceptance<From>(
 ): DurableEntry<From> {
   if (entry.kind === 'gap') return { kind: 'gap', origin: entry.origin, gap: entry.gap, receivedFrom, at };
   if (entry.kind === 'route') return { kind: 'route', rumor: entry.rumor, receivedFrom, at };
-  const { kind, message, requestKey } = entry;
-  if (requestKey === undefined) return { kind, message, receivedFrom, at } as DurableEntry<From>;
-  return { kind, message, receivedFrom, at, requestKey } as DurableEntry<From>;
+  const { kind, message, requestKey, routeCount } = entry;
+  if (requestKey === undefined && routeCount === undefined)
+    return { kind, message, receivedFrom, at } as DurableEntry<From>;
+  return { kind, message, receivedFrom, at, requestKey, routeCount } as DurableEntry<From>;
 }
 
 /** An `EntrySummary` that can describe the placeholder of a damaged rumor (see `MessageRecord.isPlaceholder`). */
@@ -102,7 +104,9 @@ export interface StoredSummary extends EntrySummary {
 
 export function summarizeStored(entry: StoredEntry): StoredSummary {
   const isPlaceholder = entry.kind === 'gap' && entry.gap.reason === 'damaged' && entry.gap.lastId > 0;
-  return isPlaceholder ? { ...summarize(entry), kind: 'rumor', isPlaceholder } : summarize(entry);
+  return isPlaceholder
+    ? { ...summarize(entry), kind: 'rumor', routeCount: entry.routeCount, isPlaceholder }
+    : summarize(entry);
 }
 
 export function encodeMessage(entry: StoredEntry, position: number, metadata: readonly MetadataRecord[]): Uint8Array {
@@ -112,6 +116,7 @@ export function encodeMessage(entry: StoredEntry, position: number, metadata: re
     end = writeUintField(target, end, TIME, entry.at);
     end = writeUintField(target, end, POSITION, position);
     if (entry.requestKey !== undefined) end = writeUintField(target, end, REQUEST_KEY, entry.requestKey);
+    if (entry.routeCount) end = writeUintField(target, end, ROUTE_COUNT, entry.routeCount);
     if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
     for (const { key, value } of metadata) {
       const start = beginLengthDelimitedField(target, end, METADATA);
@@ -222,6 +227,7 @@ export class MessageRecord implements EntrySummary {
   firstId = 0;
   id = 0;
   requestKey: number | undefined;
+  routeCount: number | undefined;
   /** Views of the segment's buffer. */
   private payload: Uint8Array = NO_PAYLOAD;
   private raw: Uint8Array | undefined;
@@ -245,7 +251,7 @@ export class MessageRecord implements EntrySummary {
     this.payload = NO_PAYLOAD;
     this.isBinary = this.isRetry = false;
     this.attributes = NO_ATTRIBUTES;
-    this.raw = this.cluster = this.destination = this.receivedFrom = this.requestKey = undefined;
+    this.raw = this.cluster = this.destination = this.receivedFrom = this.requestKey = this.routeCount = undefined;
     this.readFields(reader, onMetadata);
     this.refineKind();
   }
@@ -278,6 +284,7 @@ export class MessageRecord implements EntrySummary {
       else if (tag === METADATA) onMetadata(readNested(reader, readMetadata));
       else if (tag === REQUEST_KEY) this.requestKey = reader.uint53();
       else if (tag === POSITION) this.position = reader.uint53();
+      else if (tag === ROUTE_COUNT) this.routeCount = reader.uint32();
       else if (tag === FIRST_ID) this.firstId = reader.uint32();
       else if (tag === IS_RETRY) this.isRetry = reader.uint32() !== 0;
       else if (tag === CLUSTER_FIELDS_TAG) [this.cluster, this.attributes] = readClusterFields(reader);
@@ -307,16 +314,23 @@ export class MessageRecord implements EntrySummary {
 
   /** Decodes the complete entry, which shares no memory with the segment. */
   read(): StoredEntry {
-    const { kind, origin, firstId, id, cluster, destination, receivedFrom, time: at } = this;
+    const { kind, origin, firstId, id, cluster, destination, receivedFrom, requestKey, routeCount, time: at } = this;
     const payload = this.isBinary ? this.payload : readText(this.payload, 0, this.payload.length);
     const raw = this.raw && new Uint8Array(this.raw);
     if (kind === 'gap' || this.isPlaceholder)
-      return { kind: 'gap', origin, gap: { firstId, lastId: id, reason: payload as GapReason }, receivedFrom, at };
+      return {
+        kind: 'gap',
+        origin,
+        gap: { firstId, lastId: id, reason: payload as GapReason },
+        receivedFrom,
+        at,
+        routeCount,
+      };
     if (kind === 'route') return { kind, rumor: routeRumor(origin, id, raw, cluster), receivedFrom, at };
     const content = createContent(payload, this.attributes);
     if (kind !== 'rumor') return { kind: 'message', message: { kind, origin, content, destination }, receivedFrom, at };
     const message = rumor(origin, id, content, raw, cluster);
-    return { kind: this.isRetry ? 'retry' : 'message', message, receivedFrom, at, requestKey: this.requestKey };
+    return { kind: this.isRetry ? 'retry' : 'message', message, receivedFrom, at, requestKey, routeCount };
   }
 }
 

@@ -13,6 +13,8 @@ export interface IndexRow extends Omit<IndexedEntry, 'nodeKey'> {
   readonly offset: number;
   /** The first ID of a gap, the request key of a rumor, or 0. */
   readonly detail: number;
+  /** See `LogEntry.routeCount`. */
+  readonly routeCount?: number | undefined;
 }
 
 // The cells of a row. `LABEL` has 2 bits for the kind, 12 bits for the topic's key and 18 bits for the origin's slot.
@@ -35,18 +37,25 @@ export class SegmentIndex {
   private lastSlot = 0;
   private cells = new Uint32Array(4 * ROW_CELLS);
   private details: Float64Array | undefined;
+  private routeCounts: Uint32Array | undefined;
   /** For each slot, the rows of its rumors in ID order. `seal` concatenates the lists in `sealed`. */
   private rumorRows: number[][] = [];
   private sealed: { readonly rows: Uint32Array; readonly starts: Uint32Array } | undefined;
 
   /** Approximate memory use, in bytes. */
   get bytes(): number {
-    const { cells, details, count, origins } = this;
-    return cells.byteLength + (details?.byteLength ?? 0) + 4 * count + ORIGIN_BYTES * origins.length;
+    const { cells, details, routeCounts, count, origins } = this;
+    return (
+      cells.byteLength +
+      (details?.byteLength ?? 0) +
+      (routeCounts?.byteLength ?? 0) +
+      4 * count +
+      ORIGIN_BYTES * origins.length
+    );
   }
 
   /** Appends a row, and returns the slot of its origin. */
-  add({ kind, origin, id, topicKey, offset, size, detail }: IndexRow): number {
+  add({ kind, origin, id, topicKey, offset, size, detail, routeCount }: IndexRow): number {
     if (this.count * ROW_CELLS === this.cells.length) this.resize(4 * this.count);
     const { cells } = this;
     const slot = this.slotOf(origin) ?? this.addOrigin(origin);
@@ -57,6 +66,7 @@ export class SegmentIndex {
     cells[row * ROW_CELLS + OFFSET] = offset;
     cells[row * ROW_CELLS + SIZE] = size;
     if (detail !== 0) (this.details ??= new Float64Array(cells.length / ROW_CELLS))[row] = detail;
+    if (routeCount) (this.routeCounts ??= new Uint32Array(cells.length / ROW_CELLS))[row] = routeCount;
     if (kind !== 'rumor') return slot;
     const rows = this.rumorRows[slot] as number[];
     if (rows.length === 0 || id >= this.cell(rows[rows.length - 1] as number, ID)) rows.push(row);
@@ -91,6 +101,7 @@ export class SegmentIndex {
       offset: this.cell(row, OFFSET),
       size: this.cell(row, SIZE),
       detail: this.details?.[row] ?? 0,
+      routeCount: this.routeCounts?.[row] || undefined,
     };
   }
 
@@ -131,6 +142,12 @@ export class SegmentIndex {
   findFrom(origin: string, id: number): number | undefined {
     const slot = this.slotOf(origin);
     return slot === undefined ? undefined : this.rowOf(slot, this.rankOf(slot, id));
+  }
+
+  /** See `LogSegments.findRunStart`. */
+  findRunStart(origin: string, id: number): number {
+    const row = this.findFrom(origin, id + 1);
+    return row === undefined ? Number.POSITIVE_INFINITY : this.cell(row, ID) - (this.routeCounts?.[row] ?? 0);
   }
 
   /** Returns the number of an origin's rumors whose IDs are at least `id`. */
@@ -188,12 +205,11 @@ export class SegmentIndex {
   }
 
   private resize(rows: number): void {
-    const { cells, details, count } = this;
+    const { cells, details, routeCounts, count } = this;
     this.cells = new Uint32Array(rows * ROW_CELLS);
     this.cells.set(cells.subarray(0, count * ROW_CELLS));
-    if (details === undefined) return;
-    this.details = new Float64Array(rows);
-    this.details.set(details.subarray(0, count));
+    if (details !== undefined) (this.details = new Float64Array(rows)).set(details.subarray(0, count));
+    if (routeCounts !== undefined) (this.routeCounts = new Uint32Array(rows)).set(routeCounts.subarray(0, count));
   }
 }
 
@@ -206,8 +222,8 @@ function topicKeyIn(label: number): number {
 }
 
 /** Returns the entry that stands for a damaged record. The index has enough to recreate a gap. */
-export function gapInPlaceOf({ kind, origin, id, detail }: IndexRow, at: number): StoredEntry {
+export function gapInPlaceOf({ kind, origin, id, detail, routeCount }: IndexRow, at: number): StoredEntry {
   const wasGap = kind === 'gap' && id > 0;
   const gap = { firstId: wasGap ? detail : id, lastId: id, reason: wasGap ? 'unavailable' : 'damaged' } as const;
-  return { kind: 'gap', origin, gap, receivedFrom: undefined, at };
+  return { kind: 'gap', origin, gap, receivedFrom: undefined, at, routeCount };
 }

@@ -95,6 +95,19 @@ describe('compactLog', () => {
     await close(store);
   });
 
+  test('compactLog keeps the route rumors before intact and damaged messages', async () => {
+    const { store: writer } = openLog(openLogDirectory(directory));
+    for (const id of [3, 6, 9]) writer.append({ ...message(id), routeCount: 2 });
+    await close(writer);
+    const path = `${logDirectory(directory)}/00000001.segment`;
+    fs.writeFileSync(path, fs.readFileSync(path, 'latin1').replace('text 6', 'text ?'), 'latin1');
+    await compactLog(directory, options);
+    const { store, read } = openLog(openLogDirectory(directory));
+    expect(read.texts).not.toContain('text 6');
+    expect([2, 5, 8].map((id) => store.catalog.newest?.index?.findRunStart('Ann', id))).toEqual([1, 4, 7]);
+    await close(store);
+  });
+
   test('compactLog removes messages that exceed the age limit', async () => {
     await writeLog(range(1, 20));
     await compactLog(directory, { ...options, retention: { age: 60_000 } });

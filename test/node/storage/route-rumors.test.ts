@@ -1,0 +1,88 @@
+// Tests that a node serves exactly the route rumors that it has accepted, whatever happens to its log.
+
+import { describe, expect, test } from 'vitest';
+import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import type { RumorStore } from '../../../src/core/rumors/rumor-store.js';
+import { NodeHarness, peer } from '../../core/node-harness.js';
+import { replayHint, seeds } from '../../support/seeds.js';
+import { range } from './log/test-log.js';
+import { TestLogDisk } from './log/test-log-disk.js';
+import { StorageHarness } from './storage-harness.js';
+
+const TEXT = 'x'.repeat(300);
+
+/** Adds random rumors and gaps to a node named Ann, and remembers the kind of each ID. */
+class Model {
+  private readonly kinds = new Map<string, string | undefined>();
+  private readonly random: Random;
+
+  constructor(private readonly seed: number) {
+    this.random = new Random(seed);
+  }
+
+  extend(rumors: RumorStore): void {
+    for (let step = 0; step < 60; step++) this.add(rumors, this.random.chance(0.5) ? 'Ann' : 'Bob');
+  }
+
+  check(rumors: RumorStore): void {
+    expect(rumors.origins).toHaveLength(2);
+    for (const origin of rumors.origins) {
+      const ids = range(origin.firstRetainedId, origin.nextId - 1);
+      const served = ids.map((id) => origin.get(id)?.kind);
+      expect(served, replayHint(this.seed)).toEqual(ids.map((id) => this.kinds.get(`${origin.name} ${id}`)));
+    }
+  }
+
+  private add(rumors: RumorStore, name: string): void {
+    const { random, kinds } = this;
+    const [origin, nextId] = [rumors.find(name), rumors.nextIdOf(name)];
+    if (origin !== undefined && random.chance(0.05)) {
+      kinds.delete(`${name} ${nextId}`);
+      return rumors.skip(origin, nextId + 1, 'unavailable', peer(2));
+    }
+    // A message with an earlier ID may replace a route rumor.
+    const id = random.chance(0.1) ? Math.max(1, nextId - random.below(20)) : nextId;
+    const next = id < nextId || random.chance(0.4) ? rumor(name, id, TEXT) : routeRumor(name, id);
+    if (rumors.receive([next], peer(2)) !== 'known') kinds.set(`${name} ${id}`, next.kind);
+  }
+}
+
+describe('the record of route rumors', () => {
+  test.each(seeds(5))('a node without a disk serves each retained ID as it accepted the ID (seed %i)', (seed) => {
+    const { rumors } = new NodeHarness({ name: 'Ann', settings: { maxLogEntries: 40 } }).node;
+    const model = new Model(seed);
+    for (let round = 0; round < 8; round++) {
+      model.extend(rumors);
+      model.check(rumors);
+    }
+  });
+
+  test.each(seeds(5))('route rumors survive restarts, crashes, retention and lost indexes (seed %i)', (seed) => {
+    const model = new Model(seed);
+    let disk = new TestLogDisk();
+    for (let round = 0; round < 8; round++) {
+      const ann = new StorageHarness(disk, { seed: round, retentionBytes: 40_000 - 3_000 * round });
+      const { rumors } = ann.node.node;
+      model.extend(rumors);
+      ann.save();
+      model.check(rumors);
+      if (round % 2 === 0) ann.close();
+      disk = disk.afterKill();
+      if (round % 3 === 0) disk.indexes.files.clear();
+    }
+  });
+
+  test('a node keeps the route rumors before its lost IDs, and those that it recovers, across a crash', () => {
+    const disk = new TestLogDisk();
+    const ann = new StorageHarness(disk, { seed: 1 });
+    const { rumors } = ann.node.node;
+    rumors.issue([undefined, undefined]);
+    rumors.skipOwnIds(8);
+    for (const each of [routeRumor('Ann', 4), rumor('Ann', 5, TEXT), routeRumor('Ann', 6)])
+      rumors.receive([each], peer(2));
+    ann.save();
+    const own = new StorageHarness(disk.afterKill(), { seed: 2 }).node.node.rumors.find('Ann');
+    expect(range(1, 7).filter((id) => own?.get(id)?.kind === 'routeRumor')).toEqual([1, 2, 4, 6]);
+  });
+});
