@@ -213,6 +213,14 @@ describe('restored logs', () => {
     expect(() => log.at(14)).toThrow('the oldest available offset is 16');
   });
 
+  test('a node starts after the messages that retention has deleted since the log was opened', () => {
+    const storage = new FakeDurableLog({ entries: [entry(1), entry(2)] });
+    storage.segments.deleteBelow(2);
+    const node = new NodeHarness({ settings: { coin: 0 }, storage }).receive(a, rumor('Ann', 3, 'new'));
+    expect([node.node.log.oldest, node.node.rumors.find('Ann')?.firstRetainedId]).toEqual([2, 3]);
+    expect([sentTo(node, 1), sentTo(node, 3)]).toEqual([[], ['3 new']]);
+  });
+
   test('a node does not serve restored messages after they are evicted', () => {
     const long = 'x'.repeat(60_000);
     const storage = new FakeDurableLog({ entries: [entry(1), entry(2, long)] });

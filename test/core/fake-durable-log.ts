@@ -17,6 +17,8 @@ import { textOf, unnumbered } from '../support/messages.js';
 interface StoredState extends Omit<RestoredState, 'tail' | 'messages' | 'gaps'> {
   /** Log position of the first entry. */
   readonly start: number;
+  /** Each origin's next ID before the first entry. */
+  readonly nextIds: ReadonlyMap<string, number>;
   readonly entries: readonly LogEntry[];
 }
 
@@ -45,7 +47,6 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       lostOwnIds,
     } = state;
     this.restored = {
-      nextIds,
       tail: entries.slice(-1),
       messages: describeMessages(entries),
       gaps: entries.flatMap((entry) => (entry.kind === 'gap' ? [{ origin: entry.origin, ...entry.gap }] : [])),
@@ -56,7 +57,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       mayHaveLostData: isDoubtful,
       lostOwnIds,
     };
-    this.segments = new FakeSegments(start);
+    this.segments = new FakeSegments(start, new Map(nextIds));
     for (const entry of entries) this.segments.append(entry);
     this.persistedEnd = this.segments.end;
   }
@@ -134,10 +135,12 @@ class FakeSegments extends MemorySegments implements DurableSegments {
   size = 0;
   deleted: DeletedKeys;
   damage?: RepairableRecords;
-  onDeleted: DurableSegments['onDeleted'] = () => {};
   private readonly entries = new Map<number, LogEntry>();
 
-  constructor(public start: number) {
+  constructor(
+    public start: number,
+    readonly firstIds: Map<string, number>,
+  ) {
     super(start);
     this.end = start;
     this.deleted = new DeletedKeys(start);
@@ -154,7 +157,7 @@ class FakeSegments extends MemorySegments implements DurableSegments {
     while (this.start < position) {
       const { origin, id, size } = this.describe(this.start++);
       this.size -= size;
-      this.onDeleted(new Map([[origin, id]]));
+      if (id > 0) this.firstIds.set(origin, id + 1);
     }
   }
 

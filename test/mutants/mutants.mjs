@@ -43,7 +43,7 @@ export const MUTANTS = [
   {
     name: 'lost-message-range-is-not-recorded',
     file: 'src/core/rumors/origin.ts',
-    find: '(this.holes ??= new Holes()).set(range, kind);\n    if (this.holes.list.length === 0) this.holes = undefined;',
+    find: '(this.knownHoles ??= new Holes()).set(range, kind);\n    if (this.knownHoles.list.length === 0) this.knownHoles = undefined;',
     replace: '',
     testFile: 'test/core/lost-messages.test.ts',
   },

@@ -59,8 +59,8 @@ export interface DurableSegments extends LogSegments {
   readonly size: number;
   readonly deleted: DeletedKeys;
   readonly damage?: RepairableRecords;
-  /** Called after `start` has advanced, with the highest deleted ID of each origin. */
-  onDeleted: (lastIds: ReadonlyMap<string, number>) => void;
+  /** The ID after each origin's last deleted rumor. Retention can advance these IDs and `start` at any time. */
+  readonly firstIds: ReadonlyMap<string, number>;
 }
 
 /** The damaged records of a log, which the storage reports through `RumorStore.setDamaged`. */

@@ -24,8 +24,8 @@ import { DeletedKeys, keyOfKind, keyOfNode, keyOfTopic, type LogSelection, Selec
 export class MessageLog {
   /** The persistent copy of the log, or undefined if the log exists only in memory. */
   durable: DurableLog | undefined;
-  /** Position of the oldest retained entry. */
-  oldest = 0;
+  /** Position below which the tail has released its entries. It is the start of a log without a disk. */
+  private releasedEnd = 0;
   /**
    * If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. The
    * field is only declared, so that it takes no space in other logs.
@@ -42,14 +42,24 @@ export class MessageLog {
   /** Position of `tail[0]`. The slots of deleted entries stay in the array until they make up half of it. */
   private firstPosition = 0;
   private tailBytes = 0;
-  /** The sum of `EntrySummary.size` over the retained entries, in bytes. */
-  bytes = 0;
+  /** The value of `bytes` in a log without a disk. */
+  private volatileBytes = 0;
 
   constructor(
     private readonly capacity: number = LIMITS.logEntries,
     private readonly byteCapacity: number = LIMITS.logBytes,
     private readonly listener?: RetentionListener,
   ) {}
+
+  /** Position of the oldest retained entry. */
+  get oldest(): number {
+    return this.durable === undefined ? this.releasedEnd : this.durable.segments.start;
+  }
+
+  /** The sum of `EntrySummary.size` over the retained entries, in bytes. */
+  get bytes(): number {
+    return this.durable === undefined ? this.volatileBytes : this.durable.segments.size;
+  }
 
   /** The position after the last entry that readers may see. Entries that are not persisted yet are hidden. */
   get end(): number {
@@ -101,16 +111,9 @@ export class MessageLog {
     if (gate !== undefined) this.gate = gate;
     this.segments = segments;
     this.deleted = segments.deleted;
-    this.oldest = segments.start;
-    this.bytes = segments.size;
     this.tail = [...tail];
     this.tailBytes = sizeOf(tail);
     this.firstPosition = segments.end - tail.length;
-    segments.onDeleted = (lastIds) => {
-      this.advanceStart(segments.start);
-      this.bytes = segments.size;
-      for (const [origin, id] of lastIds) this.listener?.onDeleted(origin, id);
-    };
   }
 
   /** Keeps the older entries of a log without a disk in `segments`. The log must be empty. */
@@ -131,7 +134,7 @@ export class MessageLog {
     this.persist(entry);
     this.volatile?.index(summarize(entry));
     this.tail = append(this.tail, entry);
-    this.bytes += size;
+    if (this.durable === undefined) this.volatileBytes += size;
     this.tailBytes += size;
     this.trim();
     return position;
@@ -239,27 +242,28 @@ export class MessageLog {
     const start = this.oldest + 1;
     this.evicted?.push(this.at(this.oldest));
     (this.deleted ??= new DeletedKeys()).ends.set(keyOfKind(kind), start).set(nodeKey, start).set(topicKey, start);
-    this.bytes -= size;
-    this.advanceStart(start);
+    this.volatileBytes -= size;
+    this.releaseBelow(start);
     this.volatile?.release(start);
     if (kind === 'rumor' || kind === 'gap') this.listener?.onDeleted(origin, id);
     return true;
   }
 
-  private advanceStart(start: number): void {
+  private releaseBelow(start: number): void {
     const deletedCount = start - this.firstPosition;
-    for (let at = this.tailStart - this.firstPosition; at < deletedCount; at++) {
+    for (let at = Math.max(0, this.releasedEnd - this.firstPosition); at < deletedCount; at++) {
       this.tailBytes -= entrySize(this.tail[at] as LogEntry);
       this.tail[at] = undefined;
     }
-    this.oldest = start;
+    this.releasedEnd = start;
     if (deletedCount * 2 < this.tail.length) return;
     this.tail = this.tail.slice(deletedCount);
     this.firstPosition = start;
   }
 
-  /** Removes pages of saved entries from a tail that exceeds its limits. */
+  /** Removes the deleted entries from the tail, and then pages of saved entries while the tail exceeds its limits. */
   private shortenTail(): void {
+    if (this.releasedEnd < this.oldest) this.releaseBelow(this.oldest);
     const entries = this.durable === undefined ? TAIL_ENTRIES.withoutDisk : TAIL_ENTRIES.withDisk;
     const maxEntries = Math.min(entries, this.capacity);
     const maxBytes = Math.min(MAX_TAIL_BYTES, this.byteCapacity);
@@ -311,7 +315,7 @@ export interface AppendListener {
 interface RetentionListener {
   /** Returns whether a log without a disk must keep a message, and thereby all later entries, beyond its limits. */
   mustKeep?(origin: string, id: number): boolean;
-  /** Called after retention has deleted an origin's message or gap that ends at `id`. */
+  /** Called after a log without a disk has evicted an origin's message or gap that ends at `id`. */
   onDeleted(origin: string, id: number): void;
 }
 
@@ -360,10 +364,8 @@ export interface OpenedLog {
   readonly restored: RestoredState;
 }
 
-/** The state that a node restores from its data directory at startup. */
+/** The state that a node restores from its data directory. Retention may have deleted some of the entries since. */
 export interface RestoredState {
-  /** The first retained ID of each origin. Rumors with lower IDs were accepted earlier and have been evicted. */
-  readonly nextIds: ReadonlyMap<string, number>;
   /** The last entries of the log. */
   readonly tail: readonly LogEntry[];
   /** The retained messages of each origin, in the order in which the origins first appeared. */

@@ -33,8 +33,8 @@ const MAX_EARLIER_ROUTE_RUNS = 64;
 /** The sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
-  /** The lowest ID that can still be sent to peers. */
-  firstRetainedId = 1;
+  /** The ID after the last one that was passed to `evictThrough`. */
+  private evictedEnd = 1;
   /** The ID after the origin's last message. */
   nextMessageId = 1;
   /** Number of consecutive route rumors directly before `nextId`. */
@@ -42,8 +42,8 @@ export class Origin {
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
-  /** Undefined if there are none. The field is only declared, so that it takes no space. */
-  declare holes?: Holes | undefined;
+  /** The field is only declared, so that it takes no space. */
+  declare private knownHoles?: Holes | undefined;
   /**
    * Whether this node sends empty rumors in place of its own messages that were lost from the log. This starts once the
    * node has published messages with higher IDs. Peers accept rumors in ID order, so a peer that is missing a lost
@@ -71,6 +71,18 @@ export class Origin {
     readonly slot: number,
     private readonly log: MessageLog,
   ) {}
+
+  /** The lowest ID that can still be sent to peers. Only the storage tracks what retention has deleted from a disk. */
+  get firstRetainedId(): number {
+    return Math.max(this.evictedEnd, this.log.durable?.segments.firstIds.get(this.name) ?? 1);
+  }
+
+  /** The holes among the retained IDs, or undefined if there are none. */
+  get holes(): Holes | undefined {
+    const first = this.knownHoles?.list[0];
+    if (first !== undefined) this.setHole({ from: first.from, to: this.firstRetainedId }, undefined);
+    return this.knownHoles;
+  }
 
   /** Whether the origin appears in the full version vector. */
   get isAdvertised(): boolean {
@@ -187,8 +199,8 @@ export class Origin {
 
   /** See `Holes.set`. */
   setHole(range: IdRange, kind: HoleKind | undefined): void {
-    (this.holes ??= new Holes()).set(range, kind);
-    if (this.holes.list.length === 0) this.holes = undefined;
+    (this.knownHoles ??= new Holes()).set(range, kind);
+    if (this.knownHoles.list.length === 0) this.knownHoles = undefined;
   }
 
   private isMissing(id: number): boolean {
@@ -196,7 +208,7 @@ export class Origin {
     return hole !== undefined && !(hole.kind === 'lost' && this.sendsPlaceholders);
   }
 
-  /** Continues the origin at `nextId`, after a gap or after messages that were deleted before a restart. */
+  /** Continues the origin at `nextId`, after a gap or a tombstone. */
   skipTo(nextId: number): void {
     if (this.hasMessages) this.setHole({ from: this.nextId, to: nextId }, 'skipped');
     else this.evictThrough(nextId - 1);
@@ -241,10 +253,10 @@ export class Origin {
     );
   }
 
-  /** Removes all messages up to and including `id` from the index, because the log has evicted them. */
+  /** Gives up the IDs through `id`, because the node has skipped them or a log without a disk has evicted them. */
   evictThrough(id: number): void {
-    this.firstRetainedId = Math.max(this.firstRetainedId, id + 1);
-    if (this.holes !== undefined) this.setHole({ from: 1, to: this.firstRetainedId }, undefined);
+    this.evictedEnd = Math.max(this.evictedEnd, id + 1);
+    if (this.knownHoles !== undefined) this.setHole({ from: 1, to: this.evictedEnd }, undefined);
     this.messages?.evictThrough(id);
   }
 

@@ -104,7 +104,7 @@ export class RumorStore {
     const { tail } = restored;
     this.log.attach(durable, tail, gate);
     if (restored.horizon !== undefined) this.openTombstones().horizon = restored.horizon;
-    this.restoreOrigins(restored);
+    this.restoreOrigins(restored, durable.segments.firstIds);
     const { lostOwnIds = [] } = restored;
     const own = this.find(this.context.origin);
     if (own !== undefined && lostOwnIds.length > 0) {
@@ -458,7 +458,7 @@ export class RumorStore {
   }
 
   /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
-  private restoreOrigins({ nextIds, messages, gaps, origins }: RestoredState): void {
+  private restoreOrigins({ messages, gaps, origins }: RestoredState, firstIds: ReadonlyMap<string, number>): void {
     const nextHops = new Map<string, Peer | undefined>();
     for (const { name, nextId, nextHop, publishedAt, isRemoved } of origins) {
       if (isRemoved)
@@ -470,9 +470,9 @@ export class RumorStore {
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
-    for (const [name, nextId] of nextIds) {
+    for (const [name, firstId] of firstIds) {
       const from = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
-      if (isLive(name)) this.admit(name, from).skipTo(nextId);
+      if (isLive(name)) this.admit(name, from).continueAt(firstId, undefined);
     }
     for (const [name, restored] of messages) if (isLive(name)) this.restoreMessages(name, restored);
     for (const { origin: name, firstId, lastId } of gaps) {

@@ -37,16 +37,12 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions, onOp
   const segments = new DiskSegments(disk, store, options);
   const { tail, requestKeys } = segments.readRecent();
   const messages = describeMessages(store, peerOf);
-  // The oldest segment may list origins that have been forgotten since.
-  const current = store.nextIds;
-  const nextIds = new Map([...store.firstIds].filter(([origin]) => current.has(origin) || messages.has(origin)));
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
   // Route rumors use IDs, but are not entries of the log.
-  for (const [origin, nextId] of current)
-    if (nextId > Math.max((messages.get(origin)?.lastId ?? 0) + 1, nextIds.get(origin) ?? 1))
+  for (const [origin, nextId] of store.nextIds)
+    if (nextId > Math.max((messages.get(origin)?.lastId ?? 0) + 1, store.firstIds.get(origin) ?? 1))
       origins.push({ name: origin, nextId, nextHop: undefined });
   const storage = new NodeStorage(name, disk, store, peerStore, segments, options, {
-    nextIds,
     tail,
     messages,
     gaps: store.catalog.segments.flatMap(({ gaps }) => gaps),

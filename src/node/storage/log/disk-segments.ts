@@ -55,7 +55,6 @@ interface Page {
 }
 
 export class DiskSegments extends SegmentReader<StoredSegment> implements DurableSegments {
-  onDeleted: DurableSegments['onDeleted'] = () => {};
   /** Called if a file cannot be opened for a reason other than damage, for example its permissions. */
   onFailure: (error: PeersterError) => void = () => {};
   readonly deleted: DeletedKeys;
@@ -99,6 +98,10 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
 
   get start(): number {
     return this.catalog.segments[0]?.position ?? this.end;
+  }
+
+  get firstIds(): ReadonlyMap<string, number> {
+    return this.store.firstIds;
   }
 
   get end(): number {
@@ -365,10 +368,6 @@ export class DiskSegments extends SegmentReader<StoredSegment> implements Durabl
 
   private onRemoved(segment: StoredSegment): void {
     recordDeletedKeys(this.store, this.deleted, segment);
-    const lastIds = new Map<string, number>();
-    for (const { origin, lastId } of [...segment.extents, ...segment.gaps])
-      lastIds.set(origin, Math.max(lastId, lastIds.get(origin) ?? 0));
-    this.onDeleted(lastIds);
     this.damage.remove(segment);
     for (const { item } of this.pages.get(segment) ?? []) this.cache.drop(item);
     this.cache.drop(this.indexItemOf(segment));

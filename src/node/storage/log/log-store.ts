@@ -97,8 +97,8 @@ export class LogStore {
   readonly indexWriter: IndexWriter;
   /** The damage that recovery has found. The reader of the log takes it over. */
   readonly damage: DamagedRange[];
-  /** Each origin's next ID at the start of the log, when the log was opened. */
-  readonly firstIds: ReadonlyMap<string, number>;
+  /** See `DurableSegments.firstIds`. */
+  readonly firstIds = new Map<string, number>();
   /** Called after retention has removed a segment from the catalog. */
   onRemoved: (segment: StoredSegment) => void = () => {};
   /** Called before retention deletes a segment. */
@@ -138,10 +138,10 @@ export class LogStore {
   ) {
     this.state = contents.state;
     this.readableEnd = contents.state.position;
-    this.firstIds = contents.firstIds;
     this.damage = [...contents.damage];
     this.indexWriter = new IndexWriter(disk.indexes, disk.emulatedReads === undefined ? options.after : undefined);
     for (const summary of contents.summaries) this.catalog.push(summary);
+    for (const [origin, id] of contents.firstIds) this.raiseFirstId(origin, id);
     if (this.catalog.newest !== undefined) this.indexWriter.begin(this.catalog.newest);
     this.segments = new SegmentList(disk, options.retention, contents);
     this.ages = new SegmentAges(this.catalog.segments, this.metadata.get(CORRECTIONS_KEY), this.instant);
@@ -213,6 +213,23 @@ export class LogStore {
   forgetOrigin(origin: string): void {
     if (this.openGroup !== undefined) this.nextGroup()?.add(RecordKind.nextId, encodeNextId(origin, FORGOTTEN_ID));
     this.state.setNextId(origin, FORGOTTEN_ID);
+    this.firstIds.delete(origin);
+  }
+
+  /** Moves the start of the log past its oldest segment, and returns that segment. The caller deletes the file. */
+  dropOldestSegment(): StoredSegment {
+    const segment = this.catalog.shift();
+    for (const { origin, lastId } of [...segment.extents, ...segment.gaps]) this.raiseFirstId(origin, lastId + 1);
+    this.indexWriter.remove(segment);
+    this.onRemoved(segment);
+    return segment;
+  }
+
+  private raiseFirstId(origin: string, id: number): void {
+    // An old segment may list origins that have been forgotten since.
+    if (this.nextIdOf(origin) === 1 && this.catalog.firstExtentFrom(origin, 0) === undefined)
+      this.firstIds.delete(origin);
+    else this.firstIds.set(origin, Math.max(id, this.firstIds.get(origin) ?? 1));
   }
 
   /** Whether the store is full for lack of disk space, as opposed to file descriptors. */

@@ -5,7 +5,6 @@
 
 import type { Catalog } from './catalog.js';
 import type { StoredSegment } from './index-file.js';
-import type { IndexWriter } from './index-writer.js';
 import type { LogDisk } from './log-disk.js';
 import type { LogContents, SegmentInfo } from './read-log.js';
 import { segmentName } from './segment.js';
@@ -51,14 +50,13 @@ const MIN_RETAINED_SEGMENTS = 8;
 /** The part of `LogStore` that retention uses. */
 interface SegmentOwner {
   readonly catalog: Catalog<StoredSegment>;
-  readonly indexWriter: IndexWriter;
   readonly ages: SegmentAges;
   readonly bytes: number;
   readonly unsavedBytes: number;
   readonly isOutOfSpace: boolean;
   getFirstKeptPosition(): number;
   onDeleting(deletion: Deletion): void;
-  onRemoved(segment: StoredSegment): void;
+  dropOldestSegment(): StoredSegment;
 }
 
 /** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
@@ -144,9 +142,7 @@ export class SegmentList {
       store.onDeleting({ from: oldest.position, to: next.position, reason });
       this.finishedBytes -= oldest.bytes;
       this.removable.push(segmentName(oldest.number));
-      const removed = store.catalog.shift();
-      store.indexWriter.remove(removed);
-      store.onRemoved(removed);
+      store.dropOldestSegment();
     }
     this.updateCompletableBytes();
     this.removeNext();
