@@ -217,7 +217,7 @@ describe('restored logs', () => {
     const storage = new FakeDurableLog({ entries: [entry(1), entry(2)] });
     storage.segments.deleteBelow(2);
     const node = new NodeHarness({ settings: { coin: 0 }, storage }).receive(a, rumor('Ann', 3, 'new'));
-    expect([node.node.log.oldest, node.node.rumors.find('Ann')?.firstRetainedId]).toEqual([2, 3]);
+    expect([node.node.log.oldest, node.node['parts'].rumors.find('Ann')?.firstRetainedId]).toEqual([2, 3]);
     expect([sentTo(node, 1), sentTo(node, 3)]).toEqual([[], ['3 new']]);
   });
 

@@ -18,7 +18,7 @@ const RUMORS: readonly Rumor[] = IDS.map((id) => rumor('Bob', id, `<${id}>`.padE
 function fillDisk(rumors = RUMORS): TestLogDisk {
   const disk = new TestLogDisk();
   const ann = new StorageHarness(disk, { seed: 1 });
-  for (const each of rumors) ann.node.node.rumors.receive([each], peer(2));
+  for (const each of rumors) ann.node.node['parts'].rumors.receive([each], peer(2));
   ann.save();
   ann.close();
   return disk.afterKill();
@@ -138,7 +138,7 @@ describe('a node with a damaged log', () => {
     const dan = [rumor('Dan', 1, 'first'), routeRumor('Dan', 2), rumor('Dan', 3, '<0> '), rumor('Dan', 4, 'last')];
     const rumors = [...dan.slice(0, 3), ...RUMORS.slice(0, 2), ...dan.slice(3), ...RUMORS.slice(2)];
     const disk = flip(fillDisk(rumors), 0, 2);
-    const index = disk.indexes.files.get(1) as Uint8Array;
+    const index = disk.indexes.files.get(1)?.[0] as Uint8Array;
     index.fill(0, 4, 8); // The rows can no longer be found, but the summary is intact.
     const star = new Star(disk);
     const joiner = star.add(3, []);

@@ -1,6 +1,6 @@
 // Tests that a node serves exactly the route rumors that it has accepted, whatever happens to its log.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { RumorStore } from '../../../src/core/rumors/rumor-store.js';
@@ -14,24 +14,17 @@ const TEXT = 'x'.repeat(300);
 
 /** Adds random rumors and gaps to a node named Ann, and remembers the kind of each ID. */
 class Model {
-  private readonly kinds = new Map<string, string | undefined>();
+  readonly kinds = new Map<string, string | undefined>();
+  /** A restart can lower the first retained ID, but need not restore the route rumors that the node had given up. */
+  readonly firstIds = new Map<string, number>();
   private readonly random: Random;
 
-  constructor(private readonly seed: number) {
+  constructor(readonly seed: number) {
     this.random = new Random(seed);
   }
 
   extend(rumors: RumorStore): void {
     for (let step = 0; step < 60; step++) this.add(rumors, this.random.chance(0.5) ? 'Ann' : 'Bob');
-  }
-
-  check(rumors: RumorStore): void {
-    expect(rumors.origins).toHaveLength(2);
-    for (const origin of rumors.origins) {
-      const ids = range(origin.firstRetainedId, origin.nextId - 1);
-      const served = ids.map((id) => origin.get(id)?.kind);
-      expect(served, replayHint(this.seed)).toEqual(ids.map((id) => this.kinds.get(`${origin.name} ${id}`)));
-    }
   }
 
   private add(rumors: RumorStore, name: string): void {
@@ -48,41 +41,58 @@ class Model {
   }
 }
 
+function expectServed(model: Model, rumors: RumorStore): void {
+  expect(rumors.origins).toHaveLength(2);
+  for (const origin of rumors.origins) {
+    const firstId = Math.max(origin.firstRetainedId, model.firstIds.get(origin.name) ?? 1);
+    model.firstIds.set(origin.name, firstId);
+    const ids = range(firstId, origin.nextId - 1);
+    const served = ids.map((id) => origin.get(id)?.kind);
+    expect(served, replayHint(model.seed)).toEqual(ids.map((id) => model.kinds.get(`${origin.name} ${id}`)));
+  }
+}
+
 describe('the record of route rumors', () => {
   test.each(seeds(5))('a node without a disk serves each retained ID as it accepted the ID (seed %i)', (seed) => {
-    const { rumors } = new NodeHarness({ name: 'Ann', settings: { maxLogEntries: 40 } }).node;
+    const { rumors } = new NodeHarness({ name: 'Ann', settings: { maxLogEntries: 40 } }).node['parts'];
     const model = new Model(seed);
     for (let round = 0; round < 8; round++) {
       model.extend(rumors);
-      model.check(rumors);
+      expectServed(model, rumors);
     }
   });
 
   test.each(seeds(5))('route rumors survive restarts, crashes, retention and lost indexes (seed %i)', (seed) => {
     const model = new Model(seed);
+    let oldest = 0;
     let disk = new TestLogDisk();
     for (let round = 0; round < 8; round++) {
       const ann = new StorageHarness(disk, { seed: round, retentionBytes: 40_000 - 3_000 * round });
-      const { rumors } = ann.node.node;
+      const { rumors } = ann.node.node['parts'];
+      // Retention would otherwise keep the node's own messages, which no neighbor has confirmed.
+      vi.spyOn(ann.node.node, 'backlogPosition', 'get').mockReturnValue(Number.POSITIVE_INFINITY);
       model.extend(rumors);
       ann.save();
-      model.check(rumors);
+      ann.runTimers();
+      oldest = rumors.log.oldest;
+      expectServed(model, rumors);
       if (round % 2 === 0) ann.close();
       disk = disk.afterKill();
       if (round % 3 === 0) disk.indexes.files.clear();
     }
+    expect(oldest).toBeGreaterThan(0);
   });
 
   test('a node keeps the route rumors before its lost IDs, and those that it recovers, across a crash', () => {
     const disk = new TestLogDisk();
     const ann = new StorageHarness(disk, { seed: 1 });
-    const { rumors } = ann.node.node;
+    const { rumors } = ann.node.node['parts'];
     rumors.issue([undefined, undefined]);
     rumors.skipOwnIds(8);
     for (const each of [routeRumor('Ann', 4), rumor('Ann', 5, TEXT), routeRumor('Ann', 6)])
       rumors.receive([each], peer(2));
     ann.save();
-    const own = new StorageHarness(disk.afterKill(), { seed: 2 }).node.node.rumors.find('Ann');
+    const own = new StorageHarness(disk.afterKill(), { seed: 2 }).node.node['parts'].rumors.find('Ann');
     expect(range(1, 7).filter((id) => own?.get(id)?.kind === 'routeRumor')).toEqual([1, 2, 4, 6]);
   });
 });
