@@ -41,6 +41,20 @@ export const MUTANTS = [
     testFile: 'test/core/rumors.test.ts',
   },
   {
+    name: 'unrecorded-id-is-served-as-route-rumor',
+    file: 'src/core/rumors/origin.ts',
+    find: 'if (start <= id) return this.lastRoute',
+    replace: 'return this.lastRoute',
+    testFile: 'test/core/lost-messages.test.ts',
+  },
+  {
+    name: 'retention-leaves-first-retained-id-behind',
+    file: 'src/node/storage/log/log-store.ts',
+    find: 'this.raiseFirstId(origin, lastId + 1);',
+    replace: ';',
+    testFile: 'test/node/storage/route-rumors.test.ts',
+  },
+  {
     name: 'lost-message-range-is-not-recorded',
     file: 'src/core/rumors/origin.ts',
     find: '(this.knownHoles ??= new Holes()).set(range, kind);\n    if (this.knownHoles.list.length === 0) this.knownHoles = undefined;',

@@ -7,6 +7,7 @@ export type Property =
   | 'false failure'
   | 'history'
   | 'ID recovery'
+  | 'route rumors'
   | 'reading'
   | 'replacement'
   | 'retention'

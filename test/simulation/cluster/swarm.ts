@@ -23,6 +23,7 @@ import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
 import { formatTime, Report } from './report.js';
 import { RetentionChecker } from './retention.js';
+import { RouteRumorChecker } from './route-rumors.js';
 import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
@@ -58,6 +59,7 @@ class Swarm {
   private readonly reachability: Reachability;
   private readonly retention: RetentionChecker;
   private readonly oracle: Oracle;
+  private readonly routeRumors: RouteRumorChecker;
   private readonly workloads: Workloads;
   private readonly report = new Report(() => this.network.now);
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
@@ -101,6 +103,7 @@ class Swarm {
     this.retention = new RetentionChecker(this.network, this.machines, this.report);
     this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.report);
     this.workloads = new Workloads(this.network, random.fork('workloads'), this.reachability, this.oracle, this.report);
+    this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
     for (const node of nodes.keys()) this.onCreated(node);
@@ -224,6 +227,7 @@ class Swarm {
   private onStarted(node: number, entries: readonly Entry[] | undefined): void {
     this.retention.onStarted(node, entries === undefined);
     this.oracle.onStarted(node, entries);
+    this.routeRumors.onStarted(node);
     this.reachability.onStarted(node);
     this.reachability.update();
   }
