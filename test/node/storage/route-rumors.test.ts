@@ -1,6 +1,6 @@
 // Tests that a node serves exactly the route rumors that it has accepted, whatever happens to its log.
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { RumorStore } from '../../../src/core/rumors/rumor-store.js';
@@ -69,8 +69,8 @@ describe('the record of route rumors', () => {
     for (let round = 0; round < 8; round++) {
       const ann = new StorageHarness(disk, { seed: round, retentionBytes: 40_000 - 3_000 * round });
       const { rumors } = ann.node.node['parts'];
-      // Retention would otherwise keep the node's own messages, which no neighbor has confirmed.
-      vi.spyOn(ann.node.node, 'backlogPosition', 'get').mockReturnValue(Number.POSITIVE_INFINITY);
+      // After a start, retention keeps the node's unsent messages for a while.
+      ann.now += 3_600_000;
       model.extend(rumors);
       ann.save();
       ann.runTimers();
