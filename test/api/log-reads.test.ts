@@ -20,7 +20,7 @@ async function start(count: number, log = new MessageLog()) {
   const node = Node.connect(started.server.address);
   onTestFinished(() => node.close());
   const setDisk = (state: Partial<DurableLog>): void => {
-    log.durable = state as DurableLog;
+    log.durable = { segments: { start: 0 }, ...state } as DurableLog;
     started.control.notifyChange();
   };
   return { ...started, node, log, setDisk };
