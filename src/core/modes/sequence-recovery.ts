@@ -198,6 +198,11 @@ export class SequenceRecovery implements IdRecovery, Timer {
     const { name, now } = this.parts.context;
     const own = ranges.find(({ origin }) => origin === name);
     if (own === undefined || !this.parts.peers.isTrusted(from)) return;
+    if (own.wantedId !== undefined && this.reportsUntil === undefined) {
+      // The peer's history has holes, so the offer may end before the last ID. A Status states that ID.
+      const status = this.parts.vector.withEntries([want(name, this.nextId)]);
+      return void this.parts.context.outbox.send({ kind: 'poll', status }, from);
+    }
     const isAwaited = now < (this.offerDueAt ?? now);
     if (isAwaited) this.offerDueAt = now;
     else if (own.nextId <= this.nextId) return;
