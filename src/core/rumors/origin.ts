@@ -42,7 +42,7 @@ export class Origin {
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
-  /** The field is only declared, so that it takes no space. */
+  /** Like `holes`, but may still include deleted IDs. The field is only declared, so that it takes no space. */
   declare private knownHoles?: Holes | undefined;
   /**
    * Whether this node sends empty rumors in place of its own messages that were lost from the log. This starts once the

@@ -216,13 +216,12 @@ export class LogStore {
     this.firstIds.delete(origin);
   }
 
-  /** Moves the start of the log past its oldest segment, and returns that segment. The caller deletes the file. */
-  dropOldestSegment(): StoredSegment {
+  /** Moves the start of the log past its oldest segment. The caller deletes the file. */
+  dropOldestSegment(): void {
     const segment = this.catalog.shift();
     for (const { origin, lastId } of [...segment.extents, ...segment.gaps]) this.raiseFirstId(origin, lastId + 1);
     this.indexWriter.remove(segment);
     this.onRemoved(segment);
-    return segment;
   }
 
   private raiseFirstId(origin: string, id: number): void {

@@ -23,7 +23,7 @@ export interface Retention {
 
 export type DeletionReason = 'age' | 'size' | 'full disk';
 
-/** The positions of the entries that retention has deleted. `to` is exclusive. */
+/** The positions of the entries that retention is about to delete. `to` is exclusive. */
 export interface Deletion {
   readonly from: number;
   readonly to: number;
@@ -56,7 +56,7 @@ interface SegmentOwner {
   readonly isOutOfSpace: boolean;
   getFirstKeptPosition(): number;
   onDeleting(deletion: Deletion): void;
-  dropOldestSegment(): StoredSegment;
+  dropOldestSegment(): void;
 }
 
 /** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
