@@ -39,8 +39,11 @@ export class SegmentAges {
     { wall, monotonic }: Instant,
   ) {
     const corrections = JSON.parse(stored ?? '[]') as Correction[];
-    const timeOf = ({ lastAt, end }: StoredSegment): number =>
-      lastAt + (corrections.find(([position]) => end <= position)?.[1] ?? 0);
+    const timeOf = ({ lastAt, end }: StoredSegment): number => {
+      const ms = corrections.find(([position]) => end <= position)?.[1] ?? 0;
+      // The clock may have been behind in the previous run, so a plausible timestamp is never moved back.
+      return lastAt <= wall ? lastAt + Math.max(0, ms) : lastAt + ms;
+    };
     const used = segments.filter(({ count }) => count > 0);
     const latest = used.reduce((max, segment) => Math.max(max, timeOf(segment)), wall);
     let age = Number.POSITIVE_INFINITY;

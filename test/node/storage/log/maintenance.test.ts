@@ -179,3 +179,15 @@ test.each(Object.entries(INTERFERENCES))('a log fails if %s', async (_, interfer
   expect(store.failure?.message).toMatch(/00000001.segment was (deleted or moved|replaced)/);
   await new Promise((resolve) => store.close(resolve));
 });
+
+test('an age limit deletes messages on time after one run with a clock that was never set', () => {
+  const today = 1.8e12;
+  let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, today);
+  log.append(3);
+  const areKept = [0, today + 30_000, today + 90_000].map((now) => {
+    log = new MaintainedLog(log.disk.afterKill(), AGE_LIMIT, now);
+    log.wait(2);
+    return listSegments(log.disk).includes(1);
+  });
+  expect(areKept).toEqual([true, true, false]);
+});
