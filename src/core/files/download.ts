@@ -5,7 +5,7 @@
 //
 // Invariants:
 // 1. A chunk is stored only if its hash matches the requested hash.
-// 2. A running download fails if no block arrives for `downloadIdleTimeout`.
+// 2. A running download fails if no block arrives for `downloadIdleTimeout`, not even one that is queued ahead of it.
 
 import { PeersterError } from '../protocol/errors.js';
 import { CHUNK_BYTES } from './blocks.js';
@@ -44,7 +44,10 @@ export class Download implements BlockReceiver {
   receivedBytes = 0;
   readonly scheduler: RequestScheduler;
   private readonly hashTree: HashTree;
+  /** Time of this download's last block. */
   private progressAt: number;
+  /** Time from which `downloadIdleTimeout` counts. */
+  private idleSince: number;
   private isHashBlockPending = false;
   private resumeAt = Number.POSITIVE_INFINITY;
 
@@ -54,7 +57,7 @@ export class Download implements BlockReceiver {
   ) {
     this.hashTree = new HashTree(spec.hash);
     this.scheduler = new RequestScheduler(shared, spec, this);
-    this.progressAt = shared.context.now;
+    this.progressAt = this.idleSince = shared.context.now;
   }
 
   get chunkCount(): number | undefined {
@@ -72,7 +75,12 @@ export class Download implements BlockReceiver {
   /** Time at which `tick` must next be called, in monotonic milliseconds. */
   get deadline(): number {
     if (this.state !== 'running') return Number.POSITIVE_INFINITY;
-    return Math.min(this.resumeAt, this.progressAt + this.shared.settings.downloadIdleTimeout, this.scheduler.deadline);
+    return Math.min(this.resumeAt, this.idleSince + this.shared.settings.downloadIdleTimeout, this.scheduler.deadline);
+  }
+
+  /** Handles a block of any download. On a slow path, this download's blocks wait behind those of earlier requests. */
+  onAnyBlock(requestedAt: number): void {
+    if (requestedAt <= this.progressAt) this.idleSince = this.shared.context.now;
   }
 
   /** Handles expired timeouts by retrying overdue requests, or by failing the download if it has been idle too long. */
@@ -80,7 +88,7 @@ export class Download implements BlockReceiver {
     if (this.state !== 'running') return;
     const { now } = this.shared.context;
     this.scheduler.requeueOverdue();
-    if (now >= this.progressAt + this.shared.settings.downloadIdleTimeout)
+    if (now >= this.idleSince + this.shared.settings.downloadIdleTimeout)
       return this.fail('SOURCES_UNRESPONSIVE', this.timeoutMessage());
     this.advance();
   }
@@ -99,7 +107,7 @@ export class Download implements BlockReceiver {
 
   onBlock({ part, index }: BlockTarget, bytes: Uint8Array): void {
     if (this.state !== 'running') return;
-    this.progressAt = this.shared.context.now;
+    this.progressAt = this.idleSince = this.shared.context.now;
     if (part !== undefined) return this.addChunk(part, index, bytes.length);
     this.isHashBlockPending = false;
     this.addHashBlock(bytes);

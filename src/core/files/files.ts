@@ -181,6 +181,7 @@ export class FileSharing implements Timer {
     if (request === undefined) return 'unsolicited';
     if (data.length > CHUNK_BYTES || !bytesEqual(this.host.sha256(data), hashValue)) return 'bad-data';
     this.host.put(key, data);
+    for (const download of this.running) download.onAnyBlock(request.createdAt);
     request.scheduler.onBlock(request, data, origin);
     for (const { receiver } of request.targets) receivers.add(receiver);
     return undefined;

@@ -88,7 +88,7 @@ export class RequestScheduler {
    */
   addRequest(target: BlockTarget, hash: Uint8Array, key: string): BlockRequest | undefined {
     const known = this.shared.requests.get(key);
-    const request = known ?? new BlockRequest(hash, key, this);
+    const request = known ?? new BlockRequest(hash, key, this, this.shared.context.now);
     request.targets.push(target);
     if (known !== undefined) return undefined;
     this.shared.requests.set(key, request);
@@ -480,6 +480,7 @@ export class BlockRequest {
     readonly hash: Uint8Array,
     readonly key: string,
     readonly scheduler: BlockRequester,
+    readonly createdAt: number,
   ) {}
 
   /** Zero-based index of the chunk within the file, or undefined if the block is a metafile or tree block. */
