@@ -113,7 +113,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.hasRenewed = this.isNewIncarnation;
     store.onFull = () => this.onDiskFull();
     const reporter = new RetentionReporter(options);
-    store.onDeleting = (deletion) => reporter.report(deletion, this.findFirstUnsentPosition() < deletion.to);
+    store.onDeleting = (deletion) => reporter.add(deletion, this.findFirstUnsentPosition() < deletion.to);
     store.getFirstKeptPosition = () => this.findFirstKeptPosition();
     this.storedResponses = new StoredResponses(store.metadata, options.retention.bytes);
     segments.onFailure = (error) => this.fail(error);

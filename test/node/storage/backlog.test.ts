@@ -56,6 +56,11 @@ test('retention spares unsent messages for 30 s after a restart, and then report
   expect([harness.messages.size, harness.deletions]).toEqual([40, []]);
   harness.now = 30_000;
   harness.runTimers();
-  expect(harness.deletions[0]).toMatch(/^warn: retention deleted .* offsets 1 to .*-size; .* no reachable neighbor/);
-  expect(harness.deletions.at(-1)).toMatch(new RegExp(`^info: .* to ${40 - harness.messages.size} `));
+  harness.runTimers();
+  const count = 40 - harness.messages.size;
+  expect(harness.deletions).toEqual([
+    expect.stringMatching(
+      `^warn: retention deleted ${count} messages at offsets 1 to ${count} .*no reachable neighbor`,
+    ),
+  ]);
 });
