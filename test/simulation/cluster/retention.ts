@@ -3,7 +3,7 @@
 // - A node deletes an entry only if the entry is older than the age limit, or if the rest of the log reaches the size
 //   limit, or if a log with a size limit is on a full disk. A step of the wall clock counts only while the node is down.
 // - A restarted node gives its neighbors time to fetch the messages that only this node has.
-// - The limits take effect, whatever the wall clock has done.
+// - An age limit takes effect, whatever the wall clock has done.
 
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { NodeStateChange } from '../../../src/testbed/engines/network-observer.js';
@@ -16,6 +16,8 @@ const RESTART_GRACE_MS = 30_000;
 const STEP_SAVE_MS = 25_000;
 /** Precision with which the age of an entry survives a restart, in milliseconds. */
 const AGE_PRECISION_MS = 2_000;
+/** Interval at which a node retries a write to a full disk, in milliseconds. */
+const RETRY_INTERVAL_MS = 1_000;
 
 interface ClockStep {
   readonly node: number;
@@ -26,7 +28,8 @@ interface ClockStep {
 export class RetentionChecker {
   private readonly startedAt: number[] = [];
   private readonly crashedAt: number[] = [];
-  private readonly filledDisks = new Set<number>();
+  /** The last time at which each node's disk was full. */
+  private readonly fullAt: number[] = [];
   /** The forward steps that are not in `missedSteps`. */
   private recentSteps: ClockStep[] = [];
   /** The steps that their nodes cannot tell from downtime. */
@@ -42,8 +45,10 @@ export class RetentionChecker {
     if (ms > 0) this.recentSteps.push({ node, ms, at: this.network.now });
   }
 
-  onDiskFilled(node: number): void {
-    this.filledDisks.add(node);
+  /** Call this method after the events of each point in time. */
+  poll(): void {
+    const { logDisks, now } = this.network;
+    for (const node of this.machines.keys()) if (logDisks?.of(node)?.full !== undefined) this.fullAt[node] = now;
   }
 
   onNodeChange(node: number, change: NodeStateChange): void {
@@ -76,7 +81,8 @@ export class RetentionChecker {
       );
     const steps = this.missedSteps.filter((step) => step.node === node && step.at >= at);
     const age = now - at + (isRestored ? steps.reduce((sum, { ms }) => sum + ms, AGE_PRECISION_MS) : 0);
-    const mayBeFull = this.filledDisks.has(node) && Number.isFinite(retentionSize);
+    const mayBeFull =
+      (this.fullAt[node] ?? Number.NEGATIVE_INFINITY) >= now - RETRY_INTERVAL_MS && Number.isFinite(retentionSize);
     if (age >= retentionAge || bytes >= retentionSize || mayBeFull) return;
     this.report.fail('retention', `n${node} deleted an entry of age ${formatTime(age)} and kept only ${bytes} bytes`);
   }

@@ -163,6 +163,7 @@ class Swarm {
 
   private async wait(ms: number): Promise<void> {
     await this.network.time.until(() => {
+      this.retention.poll();
       this.oracle.poll();
       this.workloads.poll();
       return false;
@@ -349,11 +350,12 @@ class Swarm {
     const disk = this.network.logDisks?.diskOf(node);
     const backup = kind === 'restored backup' ? this.backups.get(node) : undefined;
     this.report.note(kind, `n${node} restarts${kind === 'restart' ? '' : ` with a ${kind}`}`);
+    const marker = disk?.progress;
     if (kind !== 'restart') disk?.replace(backup?.disk ?? new Map());
     if (this.features.has('changing limits') && this.random.chance(0.5)) this.changeLimits(node);
     // In the default mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
-    const mayLoseMarker = kind !== 'restart' && this.features.has('default mode');
-    if (disk !== undefined && mayLoseMarker && this.random.chance(0.5)) disk.progress = undefined;
+    const mayKeepMarker = kind !== 'restart' && this.features.has('default mode');
+    if (disk !== undefined && mayKeepMarker && !this.random.chance(0.5)) disk.progress = marker;
     await this.network.restart(node, 'lost');
     this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : (backup?.entries ?? []));
     this.reachability.onFault();
@@ -385,7 +387,6 @@ class Swarm {
   private fillDisk(node: number): void {
     this.report.note('full disk', `the disk of n${node} fills up`);
     this.diskOf(node).fill();
-    this.retention.onDiskFilled(node);
   }
 
   /** Damages one record of a node, and sometimes also the copies of the other nodes. */
