@@ -227,7 +227,8 @@ export class AmplificationLimiter {
   /**
    * Returns whether a Status proves that the peer receives packets at its address. The Status must echo the challenge
    * or acknowledge a recently sent rumor. The acknowledged ID must match exactly, because an attacker who cannot see
-   * the packets could otherwise just report a very high ID.
+   * the packets could otherwise just report a very high ID. An attacker can still guess the ID of a rumor that it has
+   * requested. See docs/concepts/threat-model.md.
    */
   isAcknowledgedBy(packet: StatusContent, from: Peer): boolean {
     const budget = this.budgets.get(from);
