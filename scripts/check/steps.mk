@@ -113,7 +113,7 @@ test-python: dev-build venv
 test-python-slow: dev-build venv
 	$(PYTEST) -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
 
-# gotestsum runs `go test` and writes a JUnit report. This is its last version that builds with Go 1.23.
+# gotestsum runs `go test` and writes a JUnit report. The version must build with the client's oldest Go.
 GOTESTSUM := .cache/go/bin/gotestsum
 $(GOTESTSUM):
 	GOBIN="$(CURDIR)/$(@D)" go install gotest.tools/gotestsum@v1.12.3
