@@ -148,5 +148,8 @@ def test_calls_on_a_closed_client_raise_client_closed(alice: Node) -> None:
     node.close()
 
 
-def test_an_empty_destination_publishes_to_all_nodes(alice: Node) -> None:
-    assert alice.send("hello", destination="").id > 0
+def test_send_rejects_an_empty_destination(alice: Node) -> None:
+    with pytest.raises(ValueError, match="the destination is empty"):
+        alice.send("secret", destination="")
+    with pytest.raises(TypeError, match="invalid node"):
+        alice.send("secret", destination=[])  # type: ignore[arg-type]

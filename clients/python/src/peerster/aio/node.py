@@ -247,7 +247,7 @@ class Node:
                 ``Message.data``.
             topic: Topic by which readers can select the message: up to 255 ASCII letters, digits and ``._-/:``.
                 Requires a cluster. A private message can have neither a topic nor a binary payload.
-            destination: Recipient of a private message, as a node or a name. If it is empty or None, the message
+            destination: Recipient of a private message, as a node or a name. If it is None, the message
                 goes to all nodes.
             request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
@@ -257,6 +257,7 @@ class Node:
             The origin and ID of the message.
 
         Raises:
+            ValueError: ``destination`` is empty.
             PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if the destination is unknown;
                 TOO_FEW_PEERS if ``min_replicas`` cannot be met; REPLICAS_UNAVAILABLE if a node in a cluster had too few
                 neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
@@ -266,7 +267,11 @@ class Node:
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can
                 retry after ``metadata["retryAfterSeconds"]``.
         """
-        request = pb.SendMessageRequest(topic=topic, destination=to.name(destination or ""), request_id=request_id)
+        request = pb.SendMessageRequest(topic=topic, request_id=request_id)
+        if destination is not None:
+            request.destination = to.name(destination)
+            if not request.destination:
+                raise ValueError("the destination is empty: name a node, or omit destination to publish to all nodes")
         if isinstance(text, str):
             request.text = text
         else:
