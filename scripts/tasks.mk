@@ -25,6 +25,13 @@ verify-extended:
 	$(call reject-args)
 	@$(call run-steps,$(EXTENDED_STEPS),EXTENDED=1)
 
+## Tests the clients and the Go node library on the oldest Go and Python versions that their manifests allow.
+## Duration: minutes
+## Requires: Go and Python. The old versions are downloaded unless they are on the PATH.
+verify-oldest-languages: venv
+	$(call reject-args)
+	@$(TEST_ENV) sh scripts/verify/oldest-languages.sh
+
 ## Applies each mutant of a safety property in test/mutants, and checks that a test fails.
 ## Duration: minutes
 ## ARGS: [MUTANT]...
