@@ -11,6 +11,7 @@ import {
   addCredentialOptions,
   type CredentialFlags,
   commanderCommand,
+  hostParser,
   integerParser,
   optionalIntegerParser,
   readCredentials,
@@ -79,7 +80,9 @@ const OPTIONS = [
   withAlias('-UIPort', new Option('--ui-port <port>', "the node's UIPort"))
     .argParser(integerParser(1, 65_535))
     .default(10_000),
-  withAlias('-UIAddr', new Option('--ui-addr <address>', "the node's host name or IP address")).default('127.0.0.1'),
+  withAlias('-UIAddr', new Option('--ui-addr <address>', "the node's host name or IP address"))
+    .argParser(hostParser('--ui-port'))
+    .default('127.0.0.1'),
   new Option('--msg <text>', 'message to publish, or to send privately with --dest'),
   withAlias('-Dest', new Option('--dest <name>', 'recipient of a private message, or the node to download from')),
   new Option('--file <name>', 'name of the file to share from _SharedFiles, or of the file to create with --request'),

@@ -33,6 +33,9 @@ const DEPLOYED_COMMANDS = new Set(['peerster node', 'peerster network serve']);
  */
 const COURSE_COMMANDS = new Set(['peerster node', 'peerster client']);
 
+/** The options with which servers set the address of their API. Commands that call a server take --address instead. */
+const ADDRESS_SYNONYMS = /^--?(ui-?)?(port|addr|host)$/i;
+
 /** Adds the course's spelling of an option, such as `-UIPort`, as a second name. */
 export function withAlias(alias: string, option: Option): Option {
   option.short = alias; // The constructor of Option rejects a name with one dash and several letters.
@@ -121,13 +124,27 @@ function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
     if (option !== undefined) {
       words[i] = `${documentedName(option)}${word.slice(name.length)}`;
       if (!option.required && !option.optional) booleans.set(i, option);
-      else if (option.required && value === undefined) i++;
+      else if (option.required && value === undefined) checkSeparateValue(option, words[++i] ?? '');
     } else if (!isInSubcommand && /^--?h(elp)?$/.test(word)) words[i] = '--help';
     // Commander would read an unknown option such as -about as the short option -a with the value "bout".
     else if (/^-[a-z][a-z-]+$/i.test(name) && findOption(parser, name.slice(0, 2)) !== undefined) words[i] = `-${word}`;
     else isInSubcommand ||= parser.commands.some((each) => [each.name(), ...each.aliases()].includes(word));
   }
   return resolveBooleanValues(parser, words, booleans);
+}
+
+/**
+ * Checks the word after an option that requires a value. If an unset shell variable has removed the value, commander
+ * would use the next option in its place. Message texts may be any word, and `checkPathValue` checks paths.
+ *
+ * @throws UsageError if the word looks like an option.
+ */
+function checkSeparateValue(option: Option, word: string): void {
+  if (/<(text|file|dir)>/.test(option.flags) || !/^--?[a-z][\w-]*(=|$)/i.test(word)) return;
+  const name = documentedName(option);
+  throw new UsageError(
+    `invalid ${name} value "${word}": looks like an option; check for an unset shell variable, or use ${name}=${word}`,
+  );
 }
 
 /**
@@ -323,6 +340,8 @@ function formatError(parser: Parser, text: string): string {
  * @param fallback Commander's suggestion, which is case-sensitive and ignores aliases and names with one dash.
  */
 function formatUnknownOption(parser: Parser, name: string, fallback: string | undefined): string {
+  if (ADDRESS_SYNONYMS.test(name) && findOption(parser, '--address') !== undefined)
+    return `unknown option '${name}' (Did you mean --address?)`;
   const spellings = parser.options
     .flatMap(({ hidden, long, short }) => (hidden ? [] : [long, short]))
     .flatMap((spelling) => spelling?.replace(/^--?/, '') ?? []);
@@ -428,6 +447,17 @@ export function parseDurationMs(text: string, label: string): number {
   const ms = parseText(duration, text);
   if (ms === undefined) throw new UsageError(`invalid ${label} value "${text}": must be ${duration.title}`);
   return ms;
+}
+
+/** Returns a value parser for a host name or IP address whose port is set by the option `portFlag`. */
+export function hostParser(portFlag: string): (text: string) => string {
+  return (text) => {
+    const port = /^(?:\w+:\/\/)?(?:\[.*\]:|[^:]*:)?(\d+)\/?$/.exec(text)?.[1];
+    if (port === undefined && !text.includes('/')) return text;
+    throw new InvalidArgumentError(
+      `must be only a host name or IP address; set the port with ${portFlag}=${port ?? 'PORT'}`,
+    );
+  };
 }
 
 /** Creates the --address option for a command that calls a node or a network server. */

@@ -2,7 +2,7 @@
 
 import { Command as Parser } from 'commander';
 import { expect, test } from 'vitest';
-import { addressOption, commanderCommand } from '../../src/cli/commander-command.js';
+import { addressOption, commanderCommand, hostParser } from '../../src/cli/commander-command.js';
 import { main } from '../../src/cli/main.js';
 import { clusterOptions } from '../../src/cli/network/options.js';
 import { FakeIo, run } from './fake-io.js';
@@ -38,6 +38,7 @@ test.for([
   ['sub -all=false --all --no-wait=false', { all: true, wait: true }],
   ['sub -text -all=false', { text: '-all=false' }],
   ['sub -state a b -all', { state: ['a', 'b'], all: true }],
+  ['sub --state=--all', { state: ['--all'] }],
   ['sub -text=a=b', { text: 'a=b' }],
   ['sub -text -no-wait', { text: '-no-wait', wait: true }],
   ['sub -text -all', { text: '-all' }],
@@ -104,4 +105,25 @@ test('a repeated --join adds seeds, as it does for a node', () => {
     'n2',
     'n3',
   ]);
+});
+
+test.for([
+  ['node --name --ui-port=10005', 'invalid --name value "--ui-port=10005": looks like an option'],
+  ['node -cluster -simple', 'invalid --cluster value "-simple": looks like an option'],
+  ['client -dest -msg=secret', 'invalid --dest value "-msg=secret": looks like an option'],
+  ['send hello --topic --json', 'invalid --topic value "--json": looks like an option'],
+  ['node --ui-addr=127.0.0.1:10003', 'set the port with --ui-port=10003'],
+  ['node --ui-addr=10003', 'set the port with --ui-port=10003'],
+  ['client -UIAddr=[::1]:10003 -msg=hello', 'set the port with --ui-port=10003'],
+  ['network serve --host=http://localhost:9000', 'set the port with --port=9000'],
+  ['send --ui-port 10001 hello', 'Did you mean --address?'],
+  ['members -UIPort=10001', 'Did you mean --address?'],
+  ['network up --node 5', 'set the number of nodes with --nodes'],
+] as const)('explains the mistake in "peerster %s"', async ([line, advice]) => {
+  const { status, io } = await run(...line.split(' '));
+  expect([status, io.stderr]).toEqual([2, expect.stringContaining(advice)]);
+});
+
+test.for(['::', '::1', '[::1]', 'fe80::1:2', '10.0.0.1', 'node1'])('accepts %s as a host without a port', (host) => {
+  expect(hostParser('--port')(host)).toBe(host);
 });

@@ -95,7 +95,8 @@ describe('parseFlags', () => {
     'parseFlags treats %s as a request for help unless it is the value of another flag',
     (argument) => {
       expect(() => parse([argument])).toThrow(expect.objectContaining({ code: 'commander.helpDisplayed' }));
-      expect(parseClient(['-dest', argument]).dest).toBe(argument);
+      expect(parseClient(['-msg', argument]).msg).toBe(argument);
+      expect(parseClient([`-dest=${argument}`]).dest).toBe(argument);
     },
   );
 

@@ -243,10 +243,10 @@ describe('external program lifecycle and failures', () => {
   // A shell can take more than a second to start on a busy machine.
   const limits = { ...DEFAULT_PROGRAM_LIMITS, start: 3_000 };
 
-  test('starting a node fails with ENOENT if the executable does not exist', async () => {
+  test('starting a node fails with advice if the executable does not exist', async () => {
     const node = './Peerster {gossip} {name} {peers}';
     expect(await startupErrorOf({ ...PEERSTER_AS_EXTERNAL, node, directory })).toMatch(
-      /^n0 exited before it was ready: .*\.\/Peerster ENOENT/,
+      /^n0 exited before it was ready: .*cannot find \.\/Peerster; check the path/,
     );
   });
 

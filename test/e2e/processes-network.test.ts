@@ -156,7 +156,7 @@ describe('process supervisor', requires('linux'), () => {
     await expect(supervisor.start(['sh', '-c', 'echo out; echo err >&2; exit 3'], /never/)).rejects.toThrow(
       /status 3: (out: err|err: out)/,
     );
-    await expect(supervisor.start(['/nowhere/program'], /never/)).rejects.toThrow(/ENOENT/);
+    await expect(supervisor.start(['/nowhere/program'], /never/)).rejects.toThrow('cannot find /nowhere/program');
     const { process: runs } = await supervisor.start(['sh', '-c', 'echo one; echo two; sleep 1000'], /two/);
     const lines = await runs.output();
     expect(lines.map(({ text }) => text)).toEqual(['one', 'two']);

@@ -7,7 +7,7 @@ import { MAX_CONNECTION_LIMIT } from '../../api/server/bind.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
-import { commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
+import { commanderCommand, hostParser, integerParser, parseTimeLimit } from '../commander-command.js';
 import { type Command, type Io, UsageError } from '../io.js';
 import { networkClientParsers } from './client/parsers.js';
 import {
@@ -170,7 +170,7 @@ function serveParser(io: Io): Parser {
       'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks.',
     )
     .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), DEFAULT_PORTS.apiPort)
-    .option('--host <address>', 'address to listen on', '127.0.0.1')
+    .option('--host <address>', 'address to listen on', hostParser('--port'), '127.0.0.1')
     .option(
       '--public-url <url...>',
       'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',

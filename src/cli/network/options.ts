@@ -2,7 +2,7 @@
 // completion, so it must not import the code that runs networks.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { Option, type Command as Parser } from 'commander';
+import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { checkStrategyName } from '../../node/option-checks.js';
 import {
@@ -145,6 +145,7 @@ export function addProgramOptions(parser: Parser): Parser {
     .option(
       '--node <command>',
       "command that starts an external node, for example './Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}'; if the command has no placeholders, the standard course flags are appended",
+      parseNodeCommand,
     )
     .option(
       '--client <command>',
@@ -262,4 +263,12 @@ function rejectUnusedFlags({ client, build, inPlace, readyPattern, interface: co
   if (flag !== undefined)
     throw new UsageError(`${flag} applies only to external nodes and requires --node or --directory`);
   return undefined;
+}
+
+/** Parses the value of --node, which is easily confused with --nodes. */
+function parseNodeCommand(text: string): string {
+  if (!/^\d+$/.test(text)) return text;
+  throw new InvalidArgumentError(
+    'must be a command that starts a node; set the number of nodes with --nodes or in the network file',
+  );
 }

@@ -26,7 +26,7 @@ import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
-import { collectValues, integerParser, optionalIntegerParser, withAlias } from '../commander-command.js';
+import { collectValues, hostParser, integerParser, optionalIntegerParser, withAlias } from '../commander-command.js';
 import { UsageError, withUsageErrors } from '../io.js';
 import { parseTags } from '../tags.js';
 
@@ -105,7 +105,9 @@ const OPTION_GROUPS = {
     withAlias('-UIPort', new Option('--ui-port <port>', 'TCP port for the gRPC API; 0 picks a free port'))
       .argParser(integerParser(0, 65_535))
       .default(10_000),
-    withAlias('-UIAddr', new Option('--ui-addr <address>', 'bind address for UIPort and GUIPort')).default('127.0.0.1'),
+    withAlias('-UIAddr', new Option('--ui-addr <address>', 'bind address for UIPort and GUIPort'))
+      .argParser(hostParser('--ui-port'))
+      .default('127.0.0.1'),
     withAlias(
       '-GUIPort',
       new Option(

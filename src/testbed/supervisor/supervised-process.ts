@@ -59,7 +59,7 @@ export class SupervisedProcess {
     for (const stream of [this.child.stdout, this.child.stderr]) if (stream !== null) this.readOutput(stream);
     const watching = this.watchUsage();
     this.child.once('error', (error) =>
-      this.end(explainMissingShell(program) ?? explainStartFailure(launch) ?? error.message, undefined),
+      this.end(explainMissingShell(program) ?? explainStartFailure(launch) ?? describeSpawnError(error), undefined),
     );
     this.child.once('exit', (code, signal) => {
       clearInterval(watching);
@@ -253,6 +253,13 @@ function explainStartFailure({ argv, directory = '.' }: LaunchOptions): string |
   } catch {
     return undefined; // The file is missing or unreadable.
   }
+}
+
+function describeSpawnError({ code, message, path: program = '' }: NodeJS.ErrnoException): string {
+  if (code !== 'ENOENT') return message;
+  return program.includes('/')
+    ? `cannot find ${program}; check the path and the working directory, or build the program first`
+    : `cannot find ${program} on the PATH; install it, or use ./${program} for a local file`;
 }
 
 /** Maximum size of a file that `explainStartFailure` inspects as a script. */
