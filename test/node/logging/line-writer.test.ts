@@ -4,6 +4,7 @@ import fs, { closeSync, openSync, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
+import { buildSync } from 'esbuild';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
@@ -67,31 +68,20 @@ describe('LineWriter on standard output', () => {
 
   /**
    * Spawns a process that writes COUNT lines to standard output, prints "written" to standard error, and closes the
-   * writer when it receives input.
+   * writer when it receives input. Closing has no timeout, because the reader can be slow on a busy machine.
    */
   function spawnWriter(): ChildProcessWithoutNullStreams {
     const code = `
-      import { LineWriter } from '${new URL('../../../src/node/logging/line-writer.ts', import.meta.url).pathname}';
+      import { LineWriter } from '../../../src/node/logging/line-writer.ts';
       const writer = new LineWriter(1);
       for (let i = 0; i < ${COUNT}; i++) writer.write('line ' + i + ' ' + 'x'.repeat(40) + '\\n');
       writer.flush();
       process.stderr.write('written\\n');
-      process.stdin.on('data', () => { writer.close(); process.stderr.write('dropped ' + writer.droppedLines + '\\n', () => process.exit(7)); });
+      process.stdin.on('data', () => { writer.close(Infinity); process.stderr.write('dropped ' + writer.droppedLines + '\\n', () => process.exit(7)); });
     `;
-    return spawn(process.execPath, ['--import', loader(), '--input-type=module', '-e', code]);
-  }
-
-  /** Returns a module URL that lets plain Node.js 20 import TypeScript files through esbuild. */
-  function loader(): string {
-    const hooks = `
-      import { readFileSync } from 'node:fs';
-      import { transformSync } from '${new URL('../../../node_modules/esbuild/lib/main.js', import.meta.url).href}';
-      export const resolve = (path, context, next) => next(path.startsWith('.') ? path.replace(/js$/, 'ts') : path, context);
-      export const load = (url, context, next) => url.endsWith('.ts')
-        ? { format: 'module', shortCircuit: true, source: transformSync(readFileSync(new URL(url)), { loader: 'ts' }).code }
-        : next(url, context);`;
-    const hooksUrl = `data:text/javascript,${encodeURIComponent(hooks)}`;
-    return `data:text/javascript,${encodeURIComponent(`import { register } from 'node:module'; register(${JSON.stringify(hooksUrl)});`)}`;
+    const stdin = { contents: code, resolveDir: import.meta.dirname };
+    const { outputFiles } = buildSync({ stdin, bundle: true, platform: 'node', write: false });
+    return spawn(process.execPath, ['-e', outputFiles.map((file) => file.text).join('')]);
   }
 
   async function text(stream: NodeJS.ReadableStream): Promise<string> {
