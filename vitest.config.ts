@@ -22,6 +22,14 @@ const SMOKE_TESTS = [
 const TUTORIAL_TESTS = ['test/clients/live/{grpcurl,readme}.test.ts'];
 const WEB_TESTS = ['test/e2e/web/**/*.test.ts'];
 
+/** Timeouts of the projects in `make test`, in which a hung test must fail within a minute. Tags override them. */
+const SHORT_TIMEOUTS = {
+  testTimeout: 45_000,
+  hookTimeout: 45_000,
+  expect: { poll: { timeout: 40_000 } },
+  setupFiles: ['test/support/watchdog.ts'],
+};
+
 export default defineConfig({
   plugins: mutant === undefined ? [] : [createMutantPlugin(mutant)],
   test: {
@@ -39,8 +47,17 @@ export default defineConfig({
     // By default, Vitest leaves one core idle, which is half of a two-core machine.
     maxWorkers: '100%',
     tags: [
-      { name: 'slow', description: 'An in-process test that takes a second or more. `make test-all` runs it.' },
-      { name: 'extended', description: 'A costly variant. `make verify CHECK=extended` runs it.', timeout: 900_000 },
+      {
+        name: 'slow',
+        description: 'An in-process test that takes a second or more. `make test-all` runs it.',
+        timeout: 300_000,
+      },
+      {
+        name: 'extended',
+        description: 'A costly variant. `make verify CHECK=extended` runs it.',
+        timeout: 900_000,
+        priority: 1,
+      },
     ],
     coverage: {
       include: ['src/**/*.{ts,tsx}', 'clients/typescript/src/**/*.ts'],
@@ -49,11 +66,15 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      { extends: true, test: { name: 'in-process', include: ['test/**/*.test.ts'], exclude: END_TO_END_TESTS } },
+      {
+        extends: true,
+        test: { name: 'in-process', ...SHORT_TIMEOUTS, include: ['test/**/*.test.ts'], exclude: END_TO_END_TESTS },
+      },
       {
         extends: true,
         test: {
           name: 'smoke',
+          ...SHORT_TIMEOUTS,
           include: SMOKE_TESTS,
           globalSetup: ['test/support/build.ts'],
           sequence: { groupOrder: 1 },
