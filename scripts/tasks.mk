@@ -32,6 +32,16 @@ verify-oldest-languages: venv
 	$(call reject-args)
 	@$(TEST_ENV) sh scripts/verify/oldest-languages.sh
 
+## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js.
+## Duration: 1 hour
+## Requires: the tools for `make test-all`; installs the other Node.js versions from npm
+## ARGS: [MAJOR_VERSION]...
+verify-node-versions:
+	@for major in $(or $(ARGS),$(OTHER_NODE_MAJORS)); do \
+		($(call use-node,$$major) && $(MAKE) run ARGS=--once && $(MAKE) test-all ARGS= OTHER_NODE_MAJORS=) \
+			|| failed="$$failed $$major"; \
+	done; [ -z "$$failed" ] || { echo "FAIL  Node.js$$failed"; exit 1; }
+
 ## Applies each mutant of a safety property in test/mutants, and checks that a test fails.
 ## Duration: minutes
 ## ARGS: [MUTANT]...
@@ -64,7 +74,7 @@ verify-real-clusters:
 verify-engines:
 	@node scripts/verify/engines.mjs $(ARGS)
 
-## Checks that 1,000 seeded networks produce the same digests on Node 20, Node 22 and Chromium.
+## Checks that 1,000 seeded networks produce the same digests on each supported version of Node.js and in Chromium.
 ## Duration: minutes
 ## Requires: Chromium (optional); installs the other Node.js versions from npm
 ## ARGS: [SEEDS]

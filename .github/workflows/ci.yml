@@ -16,11 +16,12 @@ jobs:
   test:
     name: Node.js ${{ matrix.node }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        # The oldest and the newest version. Each job also runs the runtime-dependent tests on all other versions.
+        node: [20, 26]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -41,7 +42,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
           cache: npm
       - run: python3 -m pip wheel --no-deps --wheel-dir release ./clients/python
       - uses: actions/upload-artifact@v6

@@ -51,7 +51,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:
-          node-version: 22
+          node-version: 26
       - if: ${{ matrix.check == 'kubernetes' }}
         uses: mamba-org/setup-micromamba@v3
       - name: Run the check

@@ -44,7 +44,7 @@ jobs:
           done
       - uses: ./.github/actions/setup
         with:
-          node-version: 22
+          node-version: 26
       - name: Run all checks and tests
         run: .ci/run
       - name: Build the packages and test that they install

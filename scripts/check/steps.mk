@@ -1,11 +1,15 @@
 # The steps of `make test`, `make test-all` and `make verify CHECK=extended`. Each step is a target that also runs alone,
 # for example `make test-python`.
 
+# If Node.js is missing or too old, the target need-node reports that.
+OTHER_NODE_MAJORS := $(shell node scripts/lib/node-versions.mjs 2>/dev/null)
+NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
+
 TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated \
 	test-smoke test-python test-go
 ALL_STEPS := $(TEST_STEPS) check-references check-spelling check-unused check-python-style check-python-types \
 	check-go-style check-go-platforms test-slow test-python-slow test-go-gossipnode test-go-grader test-go-counter \
-	test-e2e test-tutorials test-web check-site
+	test-e2e test-tutorials test-web $(NODE_STEPS) check-site
 EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
 .PHONY: $(EXTENDED_STEPS)
 
@@ -84,7 +88,9 @@ check-npm-package: dev-build
 
 # The tests start hundreds of processes. Node.js starts twice as fast without extra certificates, and Python starts faster
 # if it may cache bytecode. Some tests run Make, which must not inherit the options of this run.
-TEST_ENV := env -u NODE_EXTRA_CA_CERTS -u PYTHONDONTWRITEBYTECODE -u MAKEFLAGS -u MAKELEVEL -u PEERSTER_PROGRAM
+# A deprecation warning is an error in every Node.js process that inherits the environment.
+TEST_ENV := env -u NODE_EXTRA_CA_CERTS -u PYTHONDONTWRITEBYTECODE -u MAKEFLAGS -u MAKELEVEL -u PEERSTER_PROGRAM \
+	NODE_OPTIONS="--throw-deprecation $$NODE_OPTIONS"
 
 VITEST = $(TEST_ENV) npx vitest run $(if $(EXTENDED),,--tags-filter='not extended') \
 	--reporter=default --reporter=json --outputFile=$(REPORTS)/$@.json
@@ -100,6 +106,17 @@ test-slow: dev-packages
 test-smoke test-e2e test-tutorials test-web: test-%: dev-build
 	$(VITEST) --project=$*
 
+# Puts the pinned release of the major version $(1) of Node.js first on the shell's PATH.
+use-node = bin=$$(node scripts/lib/node-versions.mjs $(1)) && export PATH="$$bin:$$PATH" && node --version
+
+# The tests that depend on the runtime: the API, sockets, storage and processes.
+RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ \
+	$(patsubst %,test/clients/live/%.test.ts,first-steps start watch) \
+	$(patsubst %,test/e2e/%.test.ts,closed-pipe code-cache node-client node-process output stack-traces workers)
+
+$(NODE_STEPS): test-node-%: dev-build
+	$(call use-node,$*) && $(VITEST) --tags-filter='not slow' $(RUNTIME_TESTS)
+
 # Delays and reorders the API responses that the web UI receives.
 test-web-delayed: dev-build
 	PEERSTER_LATE=1 $(VITEST) --project=web --tags-filter='not extended'
@@ -108,7 +125,7 @@ PYTEST = $(TEST_ENV) $(VENV)/bin/pytest clients/python --quiet --numprocesses=2 
 	--max-worker-restart=0 --junit-xml=$(REPORTS)/$@.xml
 
 test-python: dev-build venv
-	$(PYTEST) -m 'not slow and not extended'
+	$(PYTEST) -m 'not slow and not extended' --timeout=50
 
 test-python-slow: dev-build venv
 	$(PYTEST) -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
@@ -124,7 +141,7 @@ go-test = cd $(1) && $(TEST_ENV) "$(CURDIR)/$(GOTESTSUM)" --format-hide-empty-pk
 
 test-go test-go-gossipnode test-go-grader test-go-counter: dev-build $(GOTESTSUM)
 test-go:
-	$(call go-test,clients/go,$(if $(RACE),-race))
+	$(call go-test,clients/go,$(if $(RACE),-race,-exec="node '$(CURDIR)/scripts/check/go-watchdog.mjs'"))
 test-go-gossipnode:
 	$(call go-test,clients/go/gossipnode,$(if $(RACE),-race))
 test-go-grader:

@@ -1,20 +1,16 @@
-// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeded networks on Node.js 20
-// under CPU load, on Node.js 22, and in Chromium if it is installed, and compares the digests. Takes minutes.
+// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeded networks on each supported
+// version of Node.js, the first under CPU load, and in Chromium if it is installed, and compares the digests.
 //
 //   node scripts/verify/determinism.mjs [SEEDS]
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { FIRST_SEED } from '../lib/arguments.mjs';
+import { installNode, NODE_MAJORS } from '../lib/node-versions.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = `${root}.cache/determinism`;
-/**
- * The exact Node.js release to install from npm for each major version. Nothing is installed for the major version that
- * runs this script.
- */
-const NODE_VERSIONS = { 20: '20.20.2', 22: '22.23.3' };
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 /**
  * Value of Chromium's --virtual-time-budget flag. Chromium prints the DOM once this much virtual time has passed.
@@ -56,7 +52,12 @@ writeFileSync(
   `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
 );
 
-const runs = { 'Node 20 under load': withBusyCore(() => runOnNode(20)), 'Node 22': runOnNode(22), ...runInBrowser() };
+const [oldest, ...newer] = NODE_MAJORS;
+const runs = {
+  [`Node ${oldest} under load`]: withBusyCore(() => runOnNode(oldest)),
+  ...Object.fromEntries(newer.map((major) => [`Node ${major}`, runOnNode(major)])),
+  ...runInBrowser(),
+};
 process.exit(compare(runs) ? 0 : 1);
 
 /**
@@ -96,25 +97,6 @@ function withBusyCore(action) {
   } finally {
     other.kill('SIGKILL');
   }
-}
-
-function installNode(major) {
-  if (process.versions.node.startsWith(`${major}.`)) return process.execPath;
-  const prefix = `${root}.cache/node-${major}`;
-  const path = `${prefix}/node_modules/node/bin/node`;
-  if (existsSync(path)) return path;
-  mkdirSync(prefix, { recursive: true });
-  writeFileSync(`${prefix}/package.json`, '{"private":true}\n');
-  captureOutput('npm', [
-    'install',
-    '--prefix',
-    prefix,
-    '--no-audit',
-    '--no-fund',
-    '--loglevel=error',
-    `node@${NODE_VERSIONS[major]}`,
-  ]);
-  return path;
 }
 
 function captureOutput(program, args) {

@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import signal
 import sys
 from pathlib import Path
 from types import CodeType
@@ -83,14 +82,7 @@ def test_documented_scripts_run(page: str, server: str, monkeypatch: pytest.Monk
 
 
 def run(script: CodeType) -> None:
-    def raise_timeout(*_: object) -> None:
-        raise TimeoutError("the code block did not finish within 60 s")
-
-    signal.signal(signal.SIGALRM, raise_timeout)
-    signal.alarm(60)
     try:
         exec(script, {"__name__": "__main__"})
     except SystemExit as end:
         assert not end.code
-    finally:
-        signal.alarm(0)
