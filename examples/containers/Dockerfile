@@ -4,7 +4,7 @@
 #   docker build --file examples/containers/Dockerfile --tag peerster .
 #
 # See docs/guides/containers.md for usage.
-ARG BASE=docker.io/library/node:22-slim
+ARG BASE=docker.io/library/node:26-slim
 FROM $BASE
 
 COPY LICENSE dist/peerster* dist/page.html dist/THIRD-PARTY-NOTICES.txt /opt/peerster/

@@ -52,7 +52,7 @@ spec:
             { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, periodSeconds: 2, failureThreshold: 150 }
           livenessProbe: { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, timeoutSeconds: 5, periodSeconds: 2 }
-          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 512Mi } }
+          resources: { requests: { cpu: 100m, memory: 128Mi }, limits: { memory: 512Mi } }
           securityContext:
             { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:

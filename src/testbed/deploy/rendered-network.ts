@@ -233,10 +233,10 @@ export const CONTAINER_SECURITY = {
 };
 
 /**
- * Memory request and limit for a node container. An idle node uses 52 MiB. If the limit is below 2 GiB, the node
- * retains fewer messages so that it stays within the limit.
+ * Memory request and limit for a node container. On Node.js 26, a new member uses about 115 MiB. If the limit is
+ * below 2 GiB, the node retains fewer messages so that it stays within the limit.
  */
-const NODE_CONTAINER_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
+const NODE_CONTAINER_MEMORY = { request: '128Mi', limit: '512Mi' } as const;
 
 export const CONTAINER_RESOURCES = {
   requests: { cpu: '20m', memory: NODE_CONTAINER_MEMORY.request },
