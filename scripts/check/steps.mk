@@ -110,7 +110,7 @@ test-smoke test-e2e test-tutorials test-web: test-%: dev-build
 use-node = bin=$$(node scripts/lib/node-versions.mjs $(1)) && export PATH="$$bin:$$PATH" && node --version
 
 # The tests that depend on the runtime: the API, sockets, storage and processes.
-RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ \
+RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ test/testbed/server/access.test.ts \
 	$(patsubst %,test/clients/live/%.test.ts,first-steps start watch) \
 	$(patsubst %,test/e2e/%.test.ts,closed-pipe code-cache node-client node-process output stack-traces workers)
 
