@@ -1,9 +1,9 @@
 // One memory budget for all calls in progress on a server, over gRPC and HTTP.
 //
 // Each call has an account for its fixed overhead, its requests, its unsent responses and its queue of events. If a
-// charge does not fit, the budget first ends stalled calls, and otherwise refuses the charge. Streams and large calls
-// may use only a part of the budget, so that they cannot lock out small calls. server/call-memory.ts connects the
-// accounts to the transports.
+// charge does not fit, the budget first ends stalled calls, then the read-only calls of a connection that has more than its
+// share, and otherwise refuses the charge. Streams and large calls may use only a part of the budget, so that they cannot
+// lock out small calls. server/call-memory.ts connects the accounts to the transports.
 
 import type { CallContext } from 'nice-grpc-common';
 import { limitError, type PeersterError } from '../core/protocol/errors.js';
@@ -26,6 +26,8 @@ const INCLUDED_BYTES = 2_048;
 const MAX_SMALL_CALL_BYTES = 65_536;
 /** Maximum charge for one part of an account, as a fraction of the budget. An idle server can thus answer any call. */
 const MAX_PART_FRACTION = 1 / 2;
+/** Fraction of the budget beyond which the read-only calls of one connection give way to other connections. */
+const MAX_READER_FRACTION = 1 / 2;
 /** Time for which a call must have waited before it is ended to make room, in milliseconds. */
 const STALL_TIMEOUT_MS = 1_000;
 /** Minimum interval between unsuccessful searches for stalled calls, in milliseconds. */
@@ -42,9 +44,19 @@ export function findAccount({ metadata }: CallContext): CallAccount | undefined 
   return accountsById.get(metadata.get(ACCOUNT_METADATA_KEY) ?? '');
 }
 
+/** The properties of a call that decide when it is admitted and when it gives way. */
+export interface CallProfile {
+  readonly callClass: CallClass;
+  readonly isReadOnly: boolean;
+  /** Object that all calls on one connection share. */
+  readonly connection: object;
+}
+
 export class CallBudget {
   usedBytes = 0;
   readonly accounts = new Set<CallAccount>();
+  /** The total charge of the read-only calls of each connection that has any. */
+  private readonly readerBytes = new Map<object, number>();
   private nextSearchAt = 0;
 
   constructor(
@@ -52,12 +64,22 @@ export class CallBudget {
     readonly limits?: LimitMonitor,
   ) {}
 
-  /** Returns whether a class of call may use `bytes` more, after ending stalled calls if necessary. */
-  makeRoom(bytes: number, callClass: CallClass): boolean {
+  /** Returns whether a class of call may use `bytes` more, after ending other calls if necessary. */
+  makeRoom(bytes: number, callClass: CallClass, connection: object): boolean {
     const maxUsed = FRACTIONS[callClass] * this.limitBytes - bytes;
     const target = Math.min(maxUsed, this.limitBytes);
     if (this.usedBytes > target) this.evictStalled(target - HEADROOM_FRACTION * this.limitBytes, callClass !== 'bulk');
+    if (this.usedBytes > maxUsed) this.evictExcess(connection);
     return this.usedBytes <= maxUsed;
+  }
+
+  /** Adds to the bytes in use, or subtracts from them. */
+  charge(bytes: number, { isReadOnly, connection }: CallProfile): void {
+    this.usedBytes += bytes;
+    if (!isReadOnly) return;
+    const total = (this.readerBytes.get(connection) ?? 0) + bytes;
+    if (total > 0) this.readerBytes.set(connection, total);
+    else this.readerBytes.delete(connection);
   }
 
   createError(): PeersterError {
@@ -65,12 +87,22 @@ export class CallBudget {
     return limitError('MEMORY_BUDGET_EXCEEDED', 'callBytes', message, this.limitBytes);
   }
 
+  /** Reduces a connection other than `requester` to `MAX_READER_FRACTION`, starting with its newest read-only calls. */
+  private evictExcess(requester: object): void {
+    const hasExcess = (connection: object): boolean =>
+      connection !== requester && (this.readerBytes.get(connection) ?? 0) > MAX_READER_FRACTION * this.limitBytes;
+    if (![...this.readerBytes.keys()].some(hasExcess)) return;
+    for (const account of [...this.accounts].reverse())
+      if (account.profile.isReadOnly && hasExcess(account.profile.connection)) account.evict();
+  }
+
   /** Ends stalled calls, largest first, until at most `targetBytes` are in use. */
   private evictStalled(targetBytes: number, includesPolls: boolean): void {
     const now = performance.now();
     if (now < this.nextSearchAt) return;
     const stalled = [...this.accounts].filter(
-      ({ waitingSince, isPolling }) => (includesPolls || !isPolling) && now - waitingSince >= STALL_TIMEOUT_MS,
+      ({ waitingSince, incompleteSince, isPolling }) =>
+        (includesPolls || !isPolling) && now - Math.min(waitingSince, incompleteSince) >= STALL_TIMEOUT_MS,
     );
     for (const account of stalled.toSorted((a, b) => b.bytes - a.bytes)) {
       account.evict();
@@ -89,13 +121,15 @@ export abstract class CallAccount {
   bytes = 0;
   /** Time since which the call has been waiting in a state in which it may be ended, or Infinity. */
   waitingSince = performance.now();
+  /** Time since which a part of the next streamed request has been buffered, or Infinity. */
+  incompleteSince = Number.POSITIVE_INFINITY;
   /** Whether the call is waiting for the node instead of its client. Such a call gives way only to small calls. */
   isPolling = false;
   private readonly parts: Record<Part, number> = { requests: 0, responses: 0, queue: 0 };
 
   constructor(
     protected readonly budget: CallBudget,
-    protected readonly callClass: CallClass,
+    readonly profile: CallProfile,
   ) {}
 
   get isOpen(): boolean {
@@ -104,7 +138,7 @@ export abstract class CallAccount {
 
   /** Admits the call and returns true, or refuses it and returns false. */
   open(): boolean {
-    if (this.budget.makeRoom(OVERHEAD_BYTES, this.callClass)) {
+    if (this.budget.makeRoom(OVERHEAD_BYTES, this.profile.callClass, this.profile.connection)) {
       this.add(OVERHEAD_BYTES);
       this.budget.accounts.add(this);
       accountsById.set(this.id, this);
@@ -118,8 +152,7 @@ export abstract class CallAccount {
   }
 
   /** Ends the call with RESOURCE_EXHAUSTED. */
-  evict(): void {
-    const error = this.budget.createError();
+  evict(error = this.budget.createError()): void {
     this.budget.limits?.recordError(error);
     this.close();
     this.abort(error);
@@ -139,9 +172,12 @@ export abstract class CallAccount {
     if (!this.isOpen) return false;
     const charge = Math.min(Math.max(0, bytes - INCLUDED_BYTES), MAX_PART_FRACTION * this.budget.limitBytes);
     const growth = charge - this.parts[part];
-    const callClass = this.bytes + growth > MAX_SMALL_CALL_BYTES ? 'bulk' : 'brief';
+    const { callClass: ownClass, connection } = this.profile;
+    // The reserve keeps open watches alive, but the requests of a stream must not fill it.
+    const smallClass = part === 'requests' ? ownClass : 'brief';
+    const callClass = this.bytes + growth > MAX_SMALL_CALL_BYTES ? 'bulk' : smallClass;
     // Making room can end this very call.
-    if (growth > 0 && !(this.budget.makeRoom(growth, callClass) && this.isOpen)) return false;
+    if (growth > 0 && !(this.budget.makeRoom(growth, callClass, connection) && this.isOpen)) return false;
     this.parts[part] = charge;
     this.add(growth);
     return true;
@@ -149,6 +185,6 @@ export abstract class CallAccount {
 
   private add(bytes: number): void {
     this.bytes += bytes;
-    this.budget.usedBytes += bytes;
+    this.budget.charge(bytes, this.profile);
   }
 }

@@ -58,7 +58,9 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   apiConnections:
     'refused a call because too many connections are in use (TOO_MANY_CONNECTIONS); raise --max-connections',
   spareConnections: 'closed the API connection that was idle the longest; a client may be leaking connections',
-  metricsConnections: 'closed or refused a connection to the metrics port',
+  anonymousCalls: 'ended the calls of the connection with the most calls without credentials',
+  publicRequestBytes: 'refused a health check that is too large (REQUEST_TOO_LARGE)',
+  metricsConnections: 'closed the oldest connection to the metrics port',
   streamsPerConnection: 'refused a streaming call because its connection has too many (TOO_MANY_STREAMS)',
   callsPerConnection: 'a connection has too many calls in progress, so the client queues further calls',
   requestBytes: 'refused a request that is too large (RESOURCE_EXHAUSTED)',

@@ -1,7 +1,8 @@
 // Tests the memory budget that the calls of a server share.
 
 import { once } from 'node:events';
-import { type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { gzipSync } from 'node:zlib';
 import { Status } from 'nice-grpc';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { serveWeb } from '../../src/api/gateway/web-server.js';
@@ -24,20 +25,26 @@ async function start() {
   const { client, control, server } = await startTestServer();
   const budget = Object.assign(server.memory.budget, { limitBytes: BUDGET_BYTES });
   for (let i = 0; i < 500; i++) control.accept('bob', 'x'.repeat(2_000));
-  const session = connect(`http://${server.address}`, { settings: { initialWindowSize: 0 } });
+  const sessions = [0, 1, 2].map(() => connect(`http://${server.address}`, { settings: { initialWindowSize: 0 } }));
+  const session = sessions[0] as ClientHttp2Session;
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
   onTestFinished(() => {
     now.mockRestore();
-    session.destroy();
+    for (const each of sessions) each.destroy();
   });
-  const open = (method: string): ClientHttp2Stream =>
-    session
-      .request({ ':method': 'POST', ':path': `${SERVICE}/${method}`, 'content-type': 'application/grpc' })
+  const open = (method: string, on = session): ClientHttp2Stream =>
+    on
+      .request({
+        ':method': 'POST',
+        ':path': `${SERVICE}/${method}`,
+        'content-type': 'application/grpc',
+        'grpc-encoding': 'gzip',
+      })
       .on('error', () => {});
   /** Opens calls one by one until the server refuses one, and returns the others. */
-  const fill = async (method: string, request: Uint8Array): Promise<ClientHttp2Stream[]> => {
+  const fill = async (method: string, request: Uint8Array, connections = 3): Promise<ClientHttp2Stream[]> => {
     for (const streams: ClientHttp2Stream[] = []; ; ) {
-      const stream = open(method).end(frame(request));
+      const stream = open(method, sessions[streams.length % connections]).end(frame(request));
       const [headers] = (await once(stream, 'response')) as [Record<string, string>];
       if (headers['grpc-status'] === String(Status.RESOURCE_EXHAUSTED)) return streams;
       streams.push(stream);
@@ -83,6 +90,42 @@ test('the server refuses an incomplete request that exceeds the budget', async (
   expect((await Promise.any(streams.map((stream) => once(stream, 'response'))))[0]).toMatchObject({
     'grpc-status': String(Status.RESOURCE_EXHAUSTED),
   });
+});
+
+test('the watches of one connection give way to other connections, even if they have not stalled', async () => {
+  const { client, fill } = await start();
+  await fill('WatchRumors', new Uint8Array(), 1);
+  expect((await client.listMessages({ pageSize: 30 })).messages).toHaveLength(30);
+});
+
+test('a compressed request counts with its inflated size while its call is open', async () => {
+  const { budget, open } = await start();
+  open('SendMessage').write(frame(gzipSync(Buffer.alloc(100_000))).fill(1, 0, 1));
+  await expect.poll(() => budget.usedBytes).toBeGreaterThan(200_000);
+});
+
+test('the server accepts a compressed request', async () => {
+  const { client, open } = await start();
+  await once(open('SendMessage').end(frame(gzipSync('\n\x02hi')).fill(1, 0, 1)), 'response');
+  expect((await client.listMessages({ newestFirst: true, pageSize: 1 })).messages).toMatchObject([{ text: 'hi' }]);
+});
+
+test('a stream with an incomplete request gives way once it stalls', async () => {
+  const { client, budget, now, open } = await start();
+  open('ShareFile').write(frame(new Uint8Array(240_000), 400_000));
+  await expect.poll(() => budget.usedBytes).toBeGreaterThan(480_000);
+  now.mockReturnValue(1_000);
+  expect((await client.listMessages({})).messages).toHaveLength(100);
+});
+
+test('a connection survives the cancellation of 2,000 calls at once', async () => {
+  const { budget, open } = await start();
+  budget.limitBytes = LIMITS.callBytes;
+  const streams = Array.from({ length: 2_000 }, () => open('ListPeers'));
+  await expect.poll(() => budget.accounts.size).toBe(streams.length);
+  for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL);
+  await expect.poll(() => budget.accounts.size).toBe(0);
+  await once(open('ListPeers').end(frame(new Uint8Array())), 'response');
 });
 
 test('HTTP calls share the budget with gRPC calls', async () => {

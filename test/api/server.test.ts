@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connect as connectHttp2 } from 'node:http2';
+import { connect as connectHttp2, constants } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
@@ -142,10 +142,12 @@ test('the server refuses calls on a connection with too many unread responses', 
         'content-type': 'application/grpc',
         te: 'trailers',
       });
-      stream.on('error', resolve).end(Buffer.alloc(5));
+      // A call is refused with a status, or is reset if it has stalled for a second.
+      stream.on('response', ({ 'grpc-status': code }) => code && resolve(code === String(Status.RESOURCE_EXHAUSTED)));
+      stream.on('error', () => resolve(stream.rstCode === constants.NGHTTP2_ENHANCE_YOUR_CALM)).end(Buffer.alloc(5));
     }
   });
-  expect(await refused).toMatchObject({ code: 'ERR_HTTP2_STREAM_ERROR' });
+  expect(await refused).toBe(true);
   session.destroy();
 });
 

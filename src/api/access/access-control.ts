@@ -2,7 +2,7 @@
 //
 // A caller authenticates with a client certificate, a bearer token, or both. Each credential carries a scope, which
 // must include the scope that the method requires (see method-scopes.ts). Long-running calls are checked again every
-// second, so that they end when a token is revoked or a certificate expires.
+// second, so that they end when a token is revoked or loses a scope, or a certificate expires.
 
 import type { X509Certificate } from 'node:crypto';
 import type { EventEmitter } from 'node:events';
@@ -33,6 +33,8 @@ interface IncomingCall {
   end(reason: PeersterError): void;
 }
 
+type Credentials = Pick<IncomingCall, 'connection' | 'socket' | 'authorization'>;
+
 /** Interval between authorization checks of active calls, in milliseconds. */
 const RECHECK_INTERVAL_MS = 1_000;
 
@@ -45,8 +47,8 @@ export class AccessControl {
   onRejected: (path: string, code: PeersterError['code']) => void = () => {};
   /** Cached result of certificate verification for each connection: the caller, or an error message. */
   private readonly callers = new WeakMap<object, Caller | string>();
-  /** Calls in progress, which are terminated if their credentials become invalid. */
-  private readonly activeCalls = new Set<IncomingCall>();
+  /** The calls in progress, each with the scope that its handler has been given. */
+  private readonly activeCalls = new Map<IncomingCall, AccessScope>();
   private recheckTimer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -64,7 +66,7 @@ export class AccessControl {
   authorize(call: IncomingCall): AccessScope | undefined {
     try {
       const scope = this.check(call);
-      if (scope !== undefined) this.trackCall(call);
+      if (scope !== undefined) this.trackCall(call, scope);
       return scope;
     } catch (error) {
       this.onRejected(call.path, (error as PeersterError).code);
@@ -72,9 +74,19 @@ export class AccessControl {
     }
   }
 
+  /** Returns whether an HTTP request has a valid credential of any scope. */
+  hasCredentials(request: IncomingMessage): boolean {
+    try {
+      this.authenticate(readCredentials(request));
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
   /** Registers a call for periodic checks. All calls share one timer because most end before the first check. */
-  private trackCall(call: IncomingCall): void {
-    this.activeCalls.add(call);
+  private trackCall(call: IncomingCall, scope: AccessScope): void {
+    this.activeCalls.set(call, scope);
     call.response.once('close', () => this.activeCalls.delete(call));
     this.recheckTimer ??= setInterval(() => this.recheckActiveCalls(), RECHECK_INTERVAL_MS).unref();
   }
@@ -84,9 +96,12 @@ export class AccessControl {
       clearInterval(this.recheckTimer);
       this.recheckTimer = undefined;
     }
-    for (const call of this.activeCalls) {
+    for (const [call, granted] of this.activeCalls) {
       try {
-        this.check(call);
+        const scope = this.check(call) as AccessScope;
+        // The method is still allowed, so the error is one after which a client resumes its watch.
+        if (!includesScope(scope, granted))
+          throw new PeersterError('CLOSED', `the caller's scope has changed from ${granted} to ${scope}; call again`);
       } catch (error) {
         call.end(error as PeersterError);
       }
@@ -112,7 +127,7 @@ export class AccessControl {
    * one, because a browser may send a stale token cookie along with its certificate. A token that is sent in plaintext
    * to a TLS port is treated as compromised and ignored.
    */
-  private authenticate({ connection, socket, authorization }: IncomingCall): AccessScope {
+  private authenticate({ connection, socket, authorization }: Credentials): AccessScope {
     const tokens = authorization === undefined || (this.usesTls && !isEncrypted(socket)) ? undefined : this.tokens;
     const tokenScope = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
     const certificate = this.usesTls ? this.checkCertificate(connection, socket) : { problem: MISSING_TOKEN_MESSAGE };
@@ -182,14 +197,14 @@ function describeVerifyError(code: string, name: string, { validFrom, validTo }:
  * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
  */
 export function authorizeRequest(
-  { socket, headers }: IncomingMessage,
+  request: IncomingMessage,
   response: ServerResponse,
   access: AccessControl,
   { path, end }: { readonly path: string; readonly end: (reason: PeersterError) => void },
 ): void {
-  const authorization = headers.authorization ?? readCookie(headers.cookie ?? '', socket);
+  const { headers } = request;
   delete headers[SCOPE_METADATA_KEY]; // Never trust a scope that the client supplied.
-  const scope = access.authorize({ path, connection: socket, socket, authorization, response, end });
+  const scope = access.authorize({ path, ...readCredentials(request), response, end });
   if (scope !== undefined) headers[SCOPE_METADATA_KEY] = scope;
 }
 
@@ -205,6 +220,14 @@ export function handleTokenLogin({ url = '', socket }: IncomingMessage, response
   const cookie = `${cookieName(socket)}=${encodeURIComponent(token)}; Path=/; HttpOnly; SameSite=Strict${isEncrypted(socket) ? '; Secure' : ''}`;
   response.writeHead(303, { location: './', 'set-cookie': cookie, 'referrer-policy': 'no-referrer' }).end();
   return true;
+}
+
+function readCredentials({ socket, headers }: IncomingMessage): Credentials {
+  return {
+    connection: socket,
+    socket,
+    authorization: headers.authorization ?? readCookie(headers.cookie ?? '', socket),
+  };
 }
 
 function readCookie(cookies: string, socket: Socket): string | undefined {

@@ -101,3 +101,8 @@ export function listMethodPaths(service: string): readonly string[] {
 export function getRequiredScope(path: string): RequiredScope | undefined {
   return SCOPES_BY_PATH.get(path);
 }
+
+/** Returns whether the method at `path` requires no credentials. */
+export function isPublic(path: string): boolean {
+  return getRequiredScope(path) === 'public';
+}

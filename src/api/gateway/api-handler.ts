@@ -32,7 +32,7 @@ import { type AccessControl, authorizeRequest } from '../access/access-control.j
 import { createCallContext } from '../call-context.js';
 import { API_REGISTRY } from '../registry.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
-import { type CallHandler, type HttpHandler, rejectRequest } from '../server/http-handler.js';
+import { type CallHandler, type HttpHandler, pathOf, rejectRequest } from '../server/http-handler.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 import { parseJsonRequest } from './json.js';
 
@@ -104,7 +104,7 @@ function fromPeersterError(cause: PeersterError): ConnectError {
 
 /** Returns the path of the RPC that a request invokes. File transfers map to ShareFile and ReadFile. */
 function getMethodPath(request: IncomingMessage): string {
-  if (!isTransfer(request)) return (request.url as string).split('?', 1)[0] as string;
+  if (!isTransfer(request)) return pathOf(request);
   const { shareFile, readFile } = NodeServiceDefinition.methods;
   return `/${NodeServiceDefinition.fullName}/${(request.method === 'PUT' ? shareFile : readFile).name}`;
 }
@@ -130,7 +130,7 @@ function createCallHandler(encoded: readonly RpcMethod[]): CallHandler {
   const methods = describeMethods(encoded);
   const connectHandlers = createConnectHandlers(methods.values());
   return (request, response, signal) => {
-    const [path = ''] = (request.url ?? '').split('?', 1);
+    const path = pathOf(request);
     const [method, connectHandler] = [methods.get(path), connectHandlers.get(path)];
     const type = request.headers['content-type'] ?? '';
     if (method === undefined || connectHandler === undefined)

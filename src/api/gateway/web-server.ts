@@ -11,9 +11,10 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
 import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
+import { isPublic } from '../access/method-scopes.js';
 import type { RpcMethod } from '../rpc-method.js';
 import { openPort } from '../server/bind.js';
-import { type HttpHandler, rejectRequest } from '../server/http-handler.js';
+import { type HttpHandler, pathOf, rejectRequest } from '../server/http-handler.js';
 import { KEEPALIVE_INTERVAL_MS, type ListeningServer, waitForShutdownGrace } from '../server/listen.js';
 import { SharedPort } from '../server/shared-port.js';
 
@@ -46,7 +47,7 @@ export async function serveWeb(grpc: ListeningServer, { page, port, origins = []
   // Disable the overall request timeout, because uploads can take a long time.
   const http = createServer({ requestTimeout: 0 }, handler);
   enforceIdleTimeout(http, IDLE_TIMEOUT_MS);
-  grpc.connections.watchHttp(http);
+  grpc.connections.watchHttp(http, (request) => isAnonymous(request, grpc.access?.control));
   http.on('connection', (socket: Socket) => socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_INTERVAL_MS));
   const waitForResponses = trackResponses(http);
   const isShared = port === grpc.port && grpc.listeners.length > 0;
@@ -121,10 +122,16 @@ function createWebHandler(
     const problem = hostProblem ?? (isPage ? undefined : policy.checkOrigin(request));
     if (problem !== undefined) rejectRequest(response, 403, problem);
     else if (!isPage) {
-      if (memory.admitHttp(request, response)) handleApi(request, response);
+      // A request that will be refused for lack of credentials is not buffered, and must not use the budget.
+      const isRefused = access?.hasCredentials(request) === false && !isPublic(pathOf(request));
+      if (isRefused || memory.admitHttp(request, response)) handleApi(request, response);
     } else if (usesTls && !isEncrypted(request.socket)) redirectToTls(request, response);
     else if (access === undefined || !handleTokenLogin(request, response)) handlePage(request, response);
   };
+}
+
+function isAnonymous(request: IncomingMessage, access: AccessControl | undefined): boolean {
+  return isPublic(pathOf(request)) || access?.hasCredentials(request) === false;
 }
 
 function redirectToTls(

@@ -41,8 +41,13 @@ export async function serveMetrics(
   const server = createServer(
     (request, response) => void Promise.resolve(handler(request, response)).catch(() => response.destroy()),
   );
-  const max = LIMITS.metricsConnections;
-  new ConnectionLimit({ max, spare: max, limits, name: 'metricsConnections' }).watchHttp(server);
+  const connections = new ConnectionLimit({
+    max: 0,
+    spare: LIMITS.metricsConnections,
+    limits,
+    name: 'metricsConnections',
+  });
+  connections.watchHttp(server, () => true);
   const bound = await openPort(server, host, port).catch((error: unknown) => {
     throw new PeersterError(
       'INVALID_ADDRESS',

@@ -8,17 +8,26 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { Server } from 'node:net';
 import type { Readable } from 'node:stream';
+import { unzipSync } from 'node:zlib';
+import { type ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
 import type { CallContext } from 'nice-grpc-common';
-import { PeersterError } from '../../core/protocol/errors.js';
+import { limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { processMemory } from '../../node/process-memory.js';
-import { ACCOUNT_METADATA_KEY, CallAccount, CallBudget, type CallClass, findAccount } from '../call-budget.js';
+import { getRequiredScope, isPublic } from '../access/method-scopes.js';
+import {
+  ACCOUNT_METADATA_KEY,
+  CallAccount,
+  CallBudget,
+  type CallClass,
+  type CallProfile,
+  findAccount,
+} from '../call-budget.js';
 import { mapStream, type RequestBytes, type RpcMethod, type RpcMethodInfo } from '../rpc-method.js';
-import { HEALTH_CHECK_PATH } from './connection-limit.js';
-import { interceptStreams, rejectStream } from './grpc-streams.js';
-import { rejectRequest } from './http-handler.js';
+import { endCall, interceptStreams, type LibraryCall } from './grpc-streams.js';
+import { pathOf, rejectRequest } from './http-handler.js';
 
 /** Fraction of the process's memory that calls may use, up to `LIMITS.callBytes`. */
 const MEMORY_FRACTION = 1 / 4;
@@ -26,6 +35,12 @@ const MEMORY_FRACTION = 1 / 4;
 const MAX_UNSENT_BYTES = 8_192;
 /** Size of the prefix of each gRPC message, in bytes. */
 const PREFIX_BYTES = 5;
+/** Maximum factor by which DEFLATE data grows when it is inflated. */
+const MAX_INFLATION_FACTOR = 1_032;
+/** Size up to which a message is inflated before it is charged, in bytes. */
+const MAX_UNCHARGED_INFLATION_BYTES = 262_144;
+/** The headers in which the protocols of the gateway announce a compressed request. */
+const ENCODING_HEADERS = ['content-encoding', 'connect-content-encoding', 'grpc-encoding'];
 
 /** Applies one memory budget to the gRPC and HTTP calls of a server. */
 export class CallMemory {
@@ -40,19 +55,30 @@ export class CallMemory {
   /** Applies the budget to a gRPC server. The server's `stream` listeners must already be registered. */
   watchGrpc(listener: Server): void {
     interceptStreams(listener, (stream, headers) =>
-      new GrpcCall(this.budget, this.classes.get(headers[':path'] ?? '') ?? 'brief', stream).admit(headers),
+      new GrpcCall(
+        this.budget,
+        this.profileOf(headers[':path'] ?? '', stream.session ?? stream, 'brief'),
+        stream,
+      ).admit(headers),
     );
   }
 
   /** Returns true if an HTTP call may proceed. Otherwise, responds with status 429. */
   admitHttp(request: IncomingMessage, response: ServerResponse): boolean {
-    const [path = ''] = (request.url ?? '').split('?', 1);
-    return new HttpCall(this.budget, this.classes.get(path) ?? 'bulk', response).admit(request);
+    return new HttpCall(this.budget, this.profileOf(pathOf(request), request.socket, 'bulk'), response).admit(request);
+  }
+
+  private profileOf(path: string, connection: object, defaultClass: CallClass): CallProfile {
+    return {
+      callClass: this.classes.get(path) ?? defaultClass,
+      isReadOnly: getRequiredScope(path) === 'read',
+      connection,
+    };
   }
 }
 
 function classify({ path, requestStream, responseStream }: RpcMethodInfo): CallClass {
-  if (path === HEALTH_CHECK_PATH) return 'probe';
+  if (isPublic(path)) return 'probe';
   if (requestStream || responseStream) return 'bulk';
   if (/\/(List|Await)/.test(path)) return 'poll';
   return path.includes('SendMessage') ? 'publish' : 'brief';
@@ -70,15 +96,36 @@ export function meterMethod(method: RpcMethod): RpcMethod {
   return { ...method, call };
 }
 
+/** The accounts of the gRPC calls that have announced compression. */
+const compressedCalls = new WeakMap<ServerHttp2Stream, GrpcCall>();
+
+/**
+ * Charges compressed messages by their inflated size. The library would inflate all messages at once as they arrive,
+ * before any interceptor receives them, and has no option to limit that. No earlier interceptor may wrap the call.
+ */
+export const meterInflation: ServerInterceptor = (_method, intercepted) => {
+  const call = intercepted as LibraryCall;
+  const account = compressedCalls.get(call.stream);
+  if (account !== undefined)
+    call.decompressMessage = (message, encoding) => {
+      const contents = message.subarray(PREFIX_BYTES);
+      return encoding === 'identity' ? contents : account.inflate(contents);
+    };
+  return intercepted as ServerInterceptingCall;
+};
+
 /** The accounting that both transports have in common. */
 abstract class MeteredCall extends CallAccount {
   protected unsentBytes = 0;
-  private receivedBytes = 0;
+  private headerBytes = 0;
+  /** Size of the buffered part of the request body. */
+  protected receivedBytes = 0;
+  private isStreamed = false;
   /** Number of forms in which a message is in memory at the same time, for example encoded and decoded. */
   protected abstract readonly copies: number;
 
   async *run(method: RpcMethod, requests: RequestBytes, context: CallContext): AsyncGenerator<Uint8Array, void> {
-    this.isPolling = this.callClass === 'poll';
+    this.isPolling = this.profile.callClass === 'poll';
     if (!this.isPolling) this.waitingSince = Number.POSITIVE_INFINITY;
     try {
       for await (const response of method.call(this.meterRequests(requests), context)) {
@@ -104,19 +151,24 @@ abstract class MeteredCall extends CallAccount {
 
   /** Like `open`, but also charges the request headers and adds the ID of the account to them. */
   protected openWith(headers: IncomingHttpHeaders): boolean {
-    let bytes = 0;
-    for (const name in headers) bytes += name.length + String(headers[name]).length;
-    if (this.open()) this.setReceived(bytes);
+    for (const name in headers) this.headerBytes += name.length + String(headers[name]).length;
+    if (this.open()) this.setReceived(0);
     headers[ACCOUNT_METADATA_KEY] = this.id;
     return this.isOpen;
   }
 
-  /** Charges incoming data as it arrives, even while `body` is paused. Discards the data of a call that has ended. */
-  protected meterBody(body: Readable): void {
+  /**
+   * Charges incoming data as it arrives, even while `body` is paused. Discards the data of a call that has ended.
+   *
+   * @param add Returns the charged size of the body after a chunk of the given size.
+   */
+  protected meterBody(body: Readable, add = (bytes: number) => this.receivedBytes + bytes): void {
+    // The first request of a connection can have data before it is announced.
+    if (body.readableLength > 0) this.setReceived(add(body.readableLength));
     const push = body.push.bind(body);
     body.push = (chunk: Buffer | null) => {
       if (chunk === null) return push(chunk);
-      this.setReceived(this.receivedBytes + chunk.length);
+      this.setReceived(add(chunk.length));
       return !this.isOpen || push(chunk);
     };
   }
@@ -137,19 +189,36 @@ abstract class MeteredCall extends CallAccount {
   /** A single request stays charged until the call ends, and a streamed request until the handler takes it. */
   private meterRequests(requests: RequestBytes): RequestBytes {
     if (requests instanceof Uint8Array) {
-      // A compressed request is larger than the data that arrived.
-      if (this.tryResize('requests', this.copies * Math.max(this.receivedBytes, requests.length))) return requests;
+      this.setReceived(requests.length);
+      if (this.isOpen) return requests;
       throw this.budget.createError();
     }
+    this.isStreamed = true;
+    this.setReceived(this.receivedBytes);
     return mapStream(requests, (request) => {
+      this.incompleteSince = Number.POSITIVE_INFINITY;
       this.setReceived(Math.max(0, this.receivedBytes - request.length - PREFIX_BYTES));
       return request;
     });
   }
 
-  private setReceived(bytes: number): void {
+  /** The limit on the size of a request. */
+  protected get sizeLimit(): 'publicRequestBytes' | 'requestBytes' {
+    return this.profile.callClass === 'probe' ? 'publicRequestBytes' : 'requestBytes';
+  }
+
+  protected setReceived(bytes: number): void {
     this.receivedBytes = bytes;
-    this.resize('requests', this.copies * bytes);
+    if (this.isStreamed && bytes > 0) this.incompleteSince = Math.min(this.incompleteSince, performance.now());
+    const total = this.headerBytes + bytes;
+    // The libraries enforce the other limit.
+    if (this.sizeLimit === 'publicRequestBytes' && total > LIMITS.publicRequestBytes) this.refuseSize();
+    else this.resize('requests', this.copies * total);
+  }
+
+  protected refuseSize(): void {
+    const message = `the request exceeds the limit of ${LIMITS[this.sizeLimit]} bytes`;
+    if (this.isOpen) this.evict(limitError('REQUEST_TOO_LARGE', this.sizeLimit, message));
   }
 }
 
@@ -159,10 +228,10 @@ class GrpcCall extends MeteredCall {
 
   constructor(
     budget: CallBudget,
-    callClass: CallClass,
+    profile: CallProfile,
     private readonly stream: ServerHttp2Stream,
   ) {
-    super(budget, callClass);
+    super(budget, profile);
   }
 
   admit(headers: IncomingHttpHeaders): boolean {
@@ -170,7 +239,25 @@ class GrpcCall extends MeteredCall {
     this.stream.once('close', () => this.close());
     this.meterBody(this.stream);
     this.meterWrites();
-    return true;
+    if (/gzip|deflate/.test(String(headers['grpc-encoding']))) compressedCalls.set(this.stream, this);
+    return this.isOpen;
+  }
+
+  /** Inflates a message and charges its new size. Throws a gRPC status if the message is invalid or the call has ended. */
+  inflate(compressed: Buffer): Buffer {
+    const otherBytes = this.receivedBytes - compressed.length;
+    const maxOutputLength = Math.min(LIMITS[this.sizeLimit], MAX_INFLATION_FACTOR * compressed.length);
+    if (maxOutputLength > MAX_UNCHARGED_INFLATION_BYTES) this.setReceived(otherBytes + maxOutputLength);
+    try {
+      // The copy releases the rest of the chunk that zlib has allocated.
+      const message =
+        this.isOpen && compressed.length > 0 ? Buffer.from(unzipSync(compressed, { maxOutputLength })) : compressed;
+      this.setReceived(otherBytes + message.length);
+      if (this.isOpen) return message;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') this.refuseSize();
+    }
+    throw Object.assign(new Error(), { code: status.INTERNAL, details: 'cannot decompress the request' });
   }
 
   override close(): void {
@@ -185,7 +272,7 @@ class GrpcCall extends MeteredCall {
 
   protected abort(error: PeersterError): void {
     const { stream } = this;
-    if (!stream.headersSent) return rejectStream(stream, error);
+    if (!stream.headersSent) return endCall(stream, error);
     // Trailers would queue behind the unread data. gRPC clients report this reset as RESOURCE_EXHAUSTED.
     stream.on('error', () => {}).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     stream.destroy();
@@ -213,10 +300,10 @@ class HttpCall extends MeteredCall {
 
   constructor(
     budget: CallBudget,
-    callClass: CallClass,
+    profile: CallProfile,
     private readonly response: ServerResponse,
   ) {
-    super(budget, callClass);
+    super(budget, profile);
   }
 
   admit(request: IncomingMessage): boolean {
@@ -229,8 +316,12 @@ class HttpCall extends MeteredCall {
     };
     socket.setMaxListeners(0).on('close', close);
     this.response.once('close', close);
+    // Until the library has inflated a request, the request counts with the largest size that it could have.
+    const isCompressed = ENCODING_HEADERS.some((name) => (request.headers[name] ?? 'identity') !== 'identity');
+    const addInflated = (bytes: number): number =>
+      Math.min(this.receivedBytes + MAX_INFLATION_FACTOR * bytes, LIMITS.requestBytes);
     // A file upload is not buffered, because TCP slows the client down.
-    if (request.method !== 'PUT') this.meterBody(request);
+    if (request.method !== 'PUT') this.meterBody(request, isCompressed ? addInflated : undefined);
     return true;
   }
 

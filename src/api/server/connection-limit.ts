@@ -5,14 +5,18 @@
 // cannot distinguish a closed connection from a server that is not running. To bound the number of file descriptors,
 // only a fixed number of spare connections may be open. Beyond that number, the connection that has been idle the
 // longest is closed, so a client that leaks connections cannot lock out other clients.
+//
+// A call is anonymous if it needs no credentials, like a health check or a page, or is refused for lack of them. Such a
+// call never makes its connection busy. It has a short deadline, and all anonymous calls share one fixed limit.
 
-import type { RequestListener, Server } from 'node:http';
+import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import type { Http2Server, Http2Session, ServerHttp2Stream } from 'node:http2';
 import type { Socket, Server as TcpServer } from 'node:net';
 import { limitError, type PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { interceptStreams, rejectStream } from './grpc-streams.js';
+import { isPublic } from '../access/method-scopes.js';
+import { endCall, interceptStreams } from './grpc-streams.js';
 import { rejectRequest } from './http-handler.js';
 
 type Connection = Socket | Http2Session;
@@ -23,7 +27,7 @@ interface ConnectionLimitOptions {
   /** Number of connections that may be open in addition to `max`. */
   readonly spare: number;
   readonly limits?: LimitMonitor | undefined;
-  /** Name under which to record refusals and evictions. By default, the names of the API's limits are used. */
+  /** Name under which to record evictions. Defaults to `spareConnections`. */
   readonly name?: LimitName;
 }
 
@@ -32,16 +36,27 @@ interface Usage {
   calls: number;
   /** Number of calls with a streaming response, which are included in `calls`. */
   streams: number;
+  /** The anonymous calls, which are not included in `calls`. */
+  readonly anonymous: Set<Call>;
 }
 
-/** Health checks are exempt from the limit, because a failed probe would cause a busy server to be restarted. */
-export const HEALTH_CHECK_PATH = '/grpc.health.v1.Health/Check';
+/** A gRPC stream or an HTTP response. */
+interface Call {
+  once(event: 'close', listener: () => void): unknown;
+  destroy(): unknown;
+}
+
+/** Time within which an anonymous caller must complete its request, in milliseconds. */
+const ANONYMOUS_TIMEOUT_MS = 3_000;
 
 /** Enforces the connection limit across all gRPC and HTTP servers that it watches. */
 export class ConnectionLimit {
   private readonly open = new Map<Connection, Usage>();
   /** Connections without a call in progress, starting with the least recently used. */
   private readonly idle = new Set<Connection>();
+  /** The idle connections that have never been busy, oldest first. */
+  private readonly unused = new Set<Connection>();
+  private anonymousCount = 0;
 
   constructor(private readonly options: ConnectionLimitOptions) {}
 
@@ -53,31 +68,47 @@ export class ConnectionLimit {
   watchGrpc(listener: TcpServer, streamingPaths: ReadonlySet<string> = new Set()): void {
     (listener as Http2Server).on('session', (session) => this.add(session));
     interceptStreams(listener, (stream, { ':path': path = '' }) => {
-      if (path === HEALTH_CHECK_PATH || stream.session === undefined) return true;
+      if (isPublic(path)) return this.admitAnonymous(stream);
+      if (stream.session === undefined) return true;
       const error = this.beginCall(stream.session, stream, streamingPaths.has(path));
-      if (error !== undefined) rejectStream(stream, error);
+      if (error !== undefined) endCall(stream, error);
       else stream.once('close', () => isRequestTooLarge(stream) && this.options.limits?.record('requestBytes'));
       return error === undefined;
     });
   }
 
+  /** Applies the limits to an anonymous gRPC call. Returns false if they have ended the call. */
+  admitAnonymous(stream: ServerHttp2Stream): boolean {
+    const deadline = setTimeout(() => stream.destroy(), ANONYMOUS_TIMEOUT_MS).unref();
+    stream.on('error', () => {}).once('close', () => clearTimeout(deadline));
+    return stream.session !== undefined && this.beginAnonymous(stream.session, stream);
+  }
+
   /** Applies the limit to an HTTP server. The server's `request` listeners must already be registered. */
-  watchHttp(server: Server): void {
+  watchHttp(server: Server, isAnonymous: (request: IncomingMessage) => boolean): void {
     const accept = server.listeners('request') as RequestListener[];
     server.on('connection', (socket: Socket) => this.add(socket));
     server.removeAllListeners('request').on('request', (request, response) => {
-      const error = this.beginCall(request.socket, response, false);
-      if (error !== undefined) rejectRequest(response, 429, error.message);
-      else for (const each of accept) each.call(server, request, response);
+      if (isAnonymous(request)) {
+        if (!this.beginAnonymous(request.socket, response)) return;
+        const deadline = setTimeout(() => request.complete || request.destroy(), ANONYMOUS_TIMEOUT_MS).unref();
+        request.once('close', () => clearTimeout(deadline));
+      } else {
+        const error = this.beginCall(request.socket, response, false);
+        if (error !== undefined) return rejectRequest(response, 429, error.message);
+      }
+      for (const each of accept) each.call(server, request, response);
     });
   }
 
   add(connection: Connection): void {
     const { max, spare, limits, name = 'spareConnections' } = this.options;
-    this.open.set(connection, { calls: 0, streams: 0 });
+    this.open.set(connection, { calls: 0, streams: 0, anonymous: new Set() });
+    this.unused.add(connection);
     this.idle.add(connection);
     connection.once('close', () => this.remove(connection));
-    const [idlest] = this.idle;
+    // Unused connections go first, unless they are so few that they may belong to clients that are just connecting.
+    const [idlest] = this.unused.size > 1 + spare / 2 ? this.unused : this.idle;
     if (this.open.size <= max + spare || idlest === undefined) return;
     this.remove(idlest);
     idlest.destroy();
@@ -86,16 +117,38 @@ export class ConnectionLimit {
 
   /** Stops tracking a connection that has closed or has been handed over to the gRPC or HTTP server. */
   remove(connection: Connection): void {
+    this.anonymousCount -= this.open.get(connection)?.anonymous.size ?? 0;
     this.open.delete(connection);
     this.idle.delete(connection);
+    this.unused.delete(connection);
+  }
+
+  /** Counts an anonymous call until it emits `close`. Returns false if the limit has ended the call. */
+  private beginAnonymous(connection: Connection, call: Call): boolean {
+    const calls = this.open.get(connection)?.anonymous.add(call);
+    if (calls === undefined) return false;
+    call.once('close', () => {
+      if (calls.delete(call) && this.open.has(connection)) this.anonymousCount--;
+    });
+    if (++this.anonymousCount > LIMITS.anonymousCalls) this.endAnonymousCalls();
+    return calls.has(call);
+  }
+
+  /** Ends the anonymous calls of the connection that has the most, so that a flood cannot displace a health probe. */
+  private endAnonymousCalls(): void {
+    const [connection, { calls, anonymous }] = [...this.open].reduce((a, b) =>
+      b[1].anonymous.size > a[1].anonymous.size ? b : a,
+    );
+    // A proxy may carry authorized calls on the same connection.
+    for (const each of calls > 0 ? anonymous : [connection]) each.destroy();
+    this.anonymousCount -= anonymous.size;
+    anonymous.clear();
+    if (calls === 0) this.remove(connection);
+    this.options.limits?.record('anonymousCalls');
   }
 
   /** Marks a connection as busy until `call` emits `close`, or returns the error with which to refuse the call. */
-  private beginCall(
-    connection: Connection,
-    call: { once(event: 'close', listener: () => void): unknown },
-    isStreaming: boolean,
-  ): PeersterError | undefined {
+  private beginCall(connection: Connection, call: Call, isStreaming: boolean): PeersterError | undefined {
     const usage = this.open.get(connection);
     if (usage === undefined) return undefined;
     const error = this.check(usage, isStreaming);
@@ -104,6 +157,7 @@ export class ConnectionLimit {
       return error;
     }
     this.idle.delete(connection);
+    this.unused.delete(connection);
     usage.streams += Number(isStreaming);
     if (++usage.calls === LIMITS.callsPerConnection) this.options.limits?.record('callsPerConnection');
     call.once('close', () => {
@@ -114,14 +168,12 @@ export class ConnectionLimit {
   }
 
   private check({ calls, streams }: Usage, isStreaming: boolean): PeersterError | undefined {
-    const { max, name } = this.options;
+    const { max } = this.options;
     if (calls === 0 && this.open.size - this.idle.size >= max) {
       const advice =
-        name === undefined
-          ? 'close unused watches, share one connection between calls, or restart the server with a higher --max-connections'
-          : 'try again later';
+        'close unused watches, share one connection between calls, or restart the server with a higher --max-connections';
       const message = `too many connections are in use (limit: ${max}); ${advice}`;
-      return limitError('TOO_MANY_CONNECTIONS', name ?? 'apiConnections', message, max);
+      return limitError('TOO_MANY_CONNECTIONS', 'apiConnections', message, max);
     }
     if (!isStreaming || streams < LIMITS.streamsPerConnection) return undefined;
     return limitError(

@@ -1,14 +1,17 @@
 // Intercepts and ends gRPC calls at the HTTP/2 layer, below the gRPC library.
 
-import {
-  constants,
-  type Http2Server,
-  type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
-  type ServerHttp2Stream,
-} from 'node:http2';
+import { constants, type Http2Server, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Server } from 'node:net';
+import {
+  Metadata,
+  type ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+  type ServerInterceptor,
+  status,
+} from '@grpc/grpc-js';
+import { Status } from 'nice-grpc-common';
 import type { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 
@@ -49,35 +52,54 @@ export function raiseReceiveWindows(listener: Server): void {
   server.on('session', (session) => session.setLocalWindowSize(WINDOW_BYTES.connection));
 }
 
-/** Rejects a call with a gRPC trailers-only response, as the library does when a handler throws. */
-export function rejectStream(stream: ServerHttp2Stream, error: PeersterError): void {
-  stream.on('error', () => {}); // Ignore errors from a client that has already disconnected.
-  if (stream.destroyed || stream.closed) return;
-  stream.respond(
-    { ':status': 200, 'content-type': 'application/grpc+proto', ...statusHeaders(error) },
-    { endStream: true },
-  );
-  stream.close(constants.NGHTTP2_NO_ERROR);
+/**
+ * Lets a client cancel all calls of a connection at once. Node.js 22 and later end a connection after a burst of 1,000
+ * cancellations, as a defense against Rapid Reset (CVE-2023-44487). The gRPC library does not pass on these options.
+ */
+export function raiseResetLimit(listener: Server): void {
+  const key = Object.getOwnPropertySymbols(listener).find(({ description }) => description === 'options');
+  const limit = { streamResetBurst: 2 * LIMITS.callsPerConnection, streamResetRate: LIMITS.callsPerConnection };
+  if (key !== undefined) Object.assign(Reflect.get(listener, key) as object, limit);
 }
+
+/** The gRPC library's object for a call, as the first interceptor receives it, with the private members that we use. */
+export interface LibraryCall extends ServerInterceptingCallInterface {
+  readonly stream: ServerHttp2Stream;
+  /** Returns the contents of a message, which starts with its prefix. Throws a status to end the call. */
+  decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
+}
+
+const libraryCalls = new WeakMap<ServerHttp2Stream, LibraryCall>();
+
+/** Lets `endCall` end a call through the library. No earlier interceptor may wrap the call. */
+export const registerCall: ServerInterceptor = (_method, call) => {
+  libraryCalls.set((call as LibraryCall).stream, call as LibraryCall);
+  return call as ServerInterceptingCall;
+};
+
+/** Time after its status at which a call is reset if the client is still sending, in milliseconds. */
+const RESET_DELAY_MS = 100;
 
 /**
- * Ends a response that has already started, sending `error` in the trailers instead of the library's status. If the
- * client does not read the trailers, the next invocation resets the stream.
+ * Ends a call with an error, before or after the library has received it. If the client does not read the status, the
+ * next invocation resets the stream.
  */
-export function abortStream(stream: ServerHttp2Stream, error: PeersterError): void {
-  if (stream.destroyed || stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-  // Ignore errors, because the gRPC library may still write to the stream after it has ended.
-  stream.on('error', () => {});
-  stream.removeAllListeners('wantTrailers');
-  stream.once('wantTrailers', () => stream.sendTrailers(statusHeaders(error)));
-  stream.end();
-}
-
-function statusHeaders(cause: PeersterError): OutgoingHttpHeaders {
+export function endCall(stream: ServerHttp2Stream, cause: PeersterError): void {
+  stream.on('error', () => {}); // The client may have disconnected, and the library may still write to the stream.
+  if (stream.destroyed || stream.closed) return;
+  if (stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
+  // An immediate reset would make some versions of Node.js discard the status.
+  if (!stream.headersSent) setTimeout(() => stream.state.remoteClose || stream.close(), RESET_DELAY_MS).unref();
   const { error, details } = toStatus(cause);
-  return {
-    'grpc-status': String(error.code),
-    'grpc-message': encodeURI(error.details),
-    [STATUS_DETAILS_KEY]: Buffer.from(details).toString('base64'),
-  };
+  const metadata = new Metadata();
+  metadata.set(STATUS_DETAILS_KEY, Buffer.from(details));
+  const call = libraryCalls.get(stream);
+  if (call !== undefined)
+    return call.sendStatus({
+      code: status[Status[error.code] as keyof typeof status],
+      details: error.details,
+      metadata,
+    });
+  const fields = { 'grpc-status': error.code, 'grpc-message': encodeURI(error.details), ...metadata.toHttp2Headers() };
+  stream.resume().respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...fields }, { endStream: true });
 }

@@ -15,6 +15,11 @@ export type CallHandler = (
   signal: AbortSignal,
 ) => void | Promise<void>;
 
+/** Returns the URL of a request without its query. */
+export function pathOf({ url = '' }: IncomingMessage): string {
+  return url.split('?', 1)[0] as string;
+}
+
 /** Connect error codes, keyed by the equivalent HTTP status. */
 const CONNECT_CODES: Readonly<Record<number, string>> = {
   403: 'permission_denied',

@@ -28,9 +28,15 @@ import {
 import { closedError } from '../status.js';
 import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
-import { CallMemory, meterMethod } from './call-memory.js';
+import { CallMemory, meterInflation, meterMethod } from './call-memory.js';
 import { ConnectionLimit } from './connection-limit.js';
-import { ignoreDistantDeadlines, raiseReceiveWindows } from './grpc-streams.js';
+import {
+  ignoreDistantDeadlines,
+  type LibraryCall,
+  raiseReceiveWindows,
+  raiseResetLimit,
+  registerCall,
+} from './grpc-streams.js';
 import type { PortAccess } from './port-access.js';
 import type { SharedPort } from './shared-port.js';
 
@@ -97,7 +103,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
   const host = checkBindHost(options);
   const access = await openAccess(options);
   const server = createServer({
-    interceptors: [confirmStreamEnds, passDeadline],
+    interceptors: [registerCall, meterInflation, confirmStreamEnds, passDeadline],
     // Channelz records statistics for every call and message, and this server does not expose them.
     'grpc.enable_channelz': 0,
     ...connectionLimits(),
@@ -118,6 +124,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
   for (const listener of bound.listeners) {
     ignoreDistantDeadlines(listener);
     raiseReceiveWindows(listener);
+    raiseResetLimit(listener);
     memory.watchGrpc(listener);
     connections.watchGrpc(listener, streamingPaths);
   }
@@ -282,7 +289,7 @@ const passDeadline: ServerInterceptor = (_method, call) => {
  */
 const confirmStreamEnds: ServerInterceptor = (method, call) => {
   if (!method.requestStream || method.responseStream) return call as ServerInterceptingCall;
-  const { stream } = call as unknown as { readonly stream: ServerHttp2Stream };
+  const { stream } = call as LibraryCall;
   return new ServerInterceptingCall(call, {
     start: (next) => next({ onReceiveHalfClose: (pass) => confirmEnd(stream, pass) }),
   });

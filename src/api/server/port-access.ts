@@ -7,11 +7,12 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { AccessControl } from '../access/access-control.js';
 import { type AccessScope, limitScope, SCOPE_METADATA_KEY } from '../access/scope.js';
 import { TokenFile } from '../access/token-file.js';
-import { abortStream, interceptStreams, rejectStream } from '../server/grpc-streams.js';
+import { endCall, interceptStreams } from '../server/grpc-streams.js';
 import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
 import { ensureCertificates } from '../tls/certificate-authority.js';
 import { CertificateDirectory } from '../tls/certificate-directory.js';
 import { createSecureServer } from '../tls/secure-server.js';
+import type { ConnectionLimit } from './connection-limit.js';
 
 /** The certificate directory and the token file with which a port authenticates clients. */
 export interface AccessOptions {
@@ -67,7 +68,7 @@ function protectPort(options: SharedPortOptions, control: AccessControl): Shared
       'UNSUPPORTED',
       'TLS and token authentication require Node.js 20.16 or later (22.3 or later on Node.js 22)',
     );
-  for (const listener of options.listeners) protectGrpc(listener, control);
+  for (const listener of options.listeners) protectGrpc(listener, control, options.connections);
   return new SharedPort(options);
 }
 
@@ -75,13 +76,13 @@ function protectPort(options: SharedPortOptions, control: AccessControl): Shared
  * Wraps the stream listeners of a gRPC server so that they receive only authorized calls, with the caller's scope in
  * the headers. Other calls are rejected before their request body is read.
  */
-function protectGrpc(listener: Server, access: AccessControl): void {
+function protectGrpc(listener: Server, access: AccessControl, connections: ConnectionLimit): void {
   interceptStreams(listener, (stream, headers) => {
     try {
       headers[SCOPE_METADATA_KEY] = limitScope(authorizeStream(stream, headers, access), headers[SCOPE_METADATA_KEY]);
       return true;
     } catch (error) {
-      rejectStream(stream, error as PeersterError);
+      if (connections.admitAnonymous(stream)) endCall(stream, error as PeersterError);
       return false;
     }
   });
@@ -93,14 +94,12 @@ function authorizeStream(
   access: AccessControl,
 ): AccessScope | undefined {
   const { session } = stream;
-  const end = (reason: PeersterError): void =>
-    stream.headersSent ? abortStream(stream, reason) : rejectStream(stream, reason);
   return access.authorize({
     path,
     connection: session as object,
     socket: session?.socket as Socket,
     authorization,
     response: stream,
-    end,
+    end: (reason) => endCall(stream, reason),
   });
 }

@@ -262,8 +262,12 @@ export const LIMITS = {
    * error to further callers.
    */
   spareConnections: 256,
-  /** Maximum number of connections to the metrics port with a request in progress. As many again may be idle. */
-  metricsConnections: 32,
+  /** Maximum number of calls in progress on one port that need no credentials or are being refused for lack of them. */
+  anonymousCalls: 512,
+  /** Maximum size of a request to a method that needs no credentials, with its headers and after inflation, in bytes. */
+  publicRequestBytes: 8_192,
+  /** Maximum number of open connections to the metrics port. */
+  metricsConnections: 64,
   /** Maximum number of concurrent streaming calls, such as watches, on one gRPC connection. */
   streamsPerConnection: 4_096,
   /**

@@ -156,6 +156,15 @@ test('a watch fails with UNAUTHENTICATED when its token is revoked', { tags: ['s
   expect(await alice.next()).toMatchObject({ event: { $case: 'batch' } });
 });
 
+test('a watch ends when its token gets a lower scope', { tags: ['slow'] }, async () => {
+  const tokenFile = makeTokenFile('admin of-bob');
+  const { server } = await startTestServer(new FakeControl(), { tokenFile });
+  const watch = stepReader(connectWith(server.address, '', 'of-bob').watchRumors({}));
+  await watch.next();
+  writeFileSync(tokenFile, 'read of-bob');
+  await expect(watch.next()).rejects.toThrow(/UNAVAILABLE: the caller's scope has changed from admin to read/);
+});
+
 test('AccessControl rechecks the credentials of all open calls with one timer, which stops after the last call ends', () => {
   const tokenFile = makeTokenFile('secret');
   const access = new AccessControl(false, new TokenFile(tokenFile));

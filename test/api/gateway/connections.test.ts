@@ -88,7 +88,7 @@ test('the server evicts idle connections at the connection limit, even if their 
   const grpc = createServer((socket) => socket.resume().end('from gRPC')).listen(0, '127.0.0.1');
   await once(grpc, 'listening');
   const connections = new ConnectionLimit({ max: 1, spare: 1 });
-  connections.watchHttp(http);
+  connections.watchHttp(http, () => false);
   const shared = new SharedPort({ listeners: [grpc], connections });
   shared.serveHttp(http);
   const url = `http://127.0.0.1:${(grpc.address() as AddressInfo).port}`;
@@ -118,7 +118,7 @@ test('the server responds with status 429 at the connection limit if every conne
   const http = createHttpServer(
     (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
   );
-  new ConnectionLimit({ max: 2, spare: 1 }).watchHttp(http);
+  new ConnectionLimit({ max: 2, spare: 1 }).watchHttp(http, () => false);
   const port = await new Promise<number>((resolve) =>
     http.listen(0, '127.0.0.1', () => resolve((http.address() as AddressInfo).port)),
   );
