@@ -32,6 +32,7 @@ type Network struct {
 	// RPC is the generated gRPC client, for RPCs that have no method here. Set Network in each request to Name().
 	RPC        npb.NetworkServiceClient
 	address    string
+	token      string
 	name       string
 	seed       uint64
 	isEmulated bool
@@ -106,6 +107,10 @@ func (n *Network) Name() string { return n.name }
 
 // Address returns the host:port of the network server's gRPC API.
 func (n *Network) Address() string { return n.address }
+
+// Token returns the bearer token of a server that [StartNetwork] has started, for example for grpcurl. It is empty if
+// the server needs none. A server that allows external programs or custom strategies requires a token unless it uses TLS.
+func (n *Network) Token() string { return n.token }
 
 // String returns a description such as "Network(net1 at 127.0.0.1:10100)". It makes no RPC.
 func (n *Network) String() string {

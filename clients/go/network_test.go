@@ -63,6 +63,17 @@ func TestNetworkDefaultsToTreeStrategy(t *testing.T) {
 	}
 }
 
+func TestServerThatAllowsProgramsRequiresItsToken(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	network := must(peerster.StartNetwork(ctx, peerster.WithServerFlags("--allow-programs")))(t)
+	defer network.Close()
+	if _, err := peerster.OpenNetwork(ctx, network.Address(), ""); peerster.ReasonOf(err) != peerster.ReasonUnauthenticated {
+		t.Fatalf("got %v without the token", err)
+	}
+	must(peerster.OpenNetwork(ctx, network.Address(), "", peerster.WithToken(network.Token())))(t).Close()
+}
+
 func TestFaultsReachServerWithTheirOptions(t *testing.T) {
 	t.Parallel()
 	ctx, network := testContext(t), createNetwork(t)

@@ -1,5 +1,8 @@
 // `peerster network serve`: runs a network server, through which clients create and control networks.
 
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import { checkBindHost, parseOrigins } from '../../api/server/bind.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
@@ -73,7 +76,7 @@ async function serveUntilStopped(
     host,
     insecure = false,
     tls,
-    tokenFile,
+    tokenFile = needsOwnerToken(flags, io) ? reserveTokenFile() : undefined,
     allowPrograms = false,
     allowStrategies = false,
     metrics,
@@ -113,6 +116,18 @@ async function serveUntilStopped(
   } finally {
     await server.close();
   }
+}
+
+/** Returns whether a client has started this server for itself, and other users could run code through it. */
+function needsOwnerToken({ allowPrograms, allowStrategies, tls }: ServeFlags, { env }: Io): boolean {
+  return Boolean(env['PEERSTER_EXIT_ON_STDIN_CLOSE'] && (allowPrograms || allowStrategies)) && tls === undefined;
+}
+
+/** Returns a path in a new directory that only this user can read. The server creates the file, and reports its path. */
+function reserveTokenFile(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-token-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  return join(directory, 'token');
 }
 
 function formatStart(server: NetworkServer, { ready = false, json = false, output }: ServeFlags): string {

@@ -1,6 +1,8 @@
-import { join } from 'node:path';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { startNode } from '../../../clients/typescript/src/testing/index.js';
+import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
+import { ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
@@ -34,4 +36,25 @@ test('a started node restarts on the same ports if the flags give port 0 as a se
   const { uiAddress, gossipAddress } = await node.info();
   await node.restart();
   expect(await node.info()).toMatchObject({ uiAddress, gossipAddress });
+});
+
+test('startNetwork protects a server that allows programs with a token that only its user can read', async () => {
+  writeFileSync(
+    join(directory, 'node.sh'),
+    `env >>${directory}/env; while read event; do echo '{"done":true}'; done\n`,
+  );
+  const external = { directory, node: 'sh node.sh', programInterface: ProgramInterface.PROGRAM_INTERFACE_STDIO };
+  await using network = await startNetwork({ topology: 'line', nodes: 2, external });
+  const { address, tokenFile = '' } = await network.program.ready();
+  const call = (token = '') =>
+    fetch(`http://${address as string}/peerster.v1alpha.NetworkService/ListNetworks`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+      body: '{}',
+    });
+  expect([(await call()).status, (await call(network.token)).status]).toEqual([401, 200]);
+  expect(statSync(dirname(tokenFile)).mode & 0o077).toBe(0);
+  expect(readFileSync(join(directory, 'env'), 'utf8')).not.toContain(network.token);
+  await network.close();
+  expect(existsSync(tokenFile)).toBe(false);
 });

@@ -65,7 +65,11 @@ export interface StartNetworkOptions extends NetworkOptions {
 }
 
 /** A node or a network together with its child process. `close` and `await using` stop the process. */
-export type Started<Client> = Client & { readonly program: Program };
+export type Started<Client> = Client & {
+  readonly program: Program;
+  /** The bearer token of a network server that allows external programs or custom strategies, for example for grpcurl. */
+  readonly token?: string | undefined;
+};
 
 /**
  * Starts `peerster node` on free ports and waits until the node is ready.
@@ -189,7 +193,7 @@ export async function startDedicatedNetwork(
       connectAndOwn(address, credentials, () => program.stop()),
       request,
     ),
-    { program },
+    { program, token: credentials.token || undefined },
   );
 }
 

@@ -98,6 +98,14 @@ class Network:
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
 
+    @property
+    def token(self) -> str:
+        """The bearer token for the server, for example for grpcurl, or an empty string if the client uses none.
+
+        ``start`` creates a token if the network has an external program or a custom strategy.
+        """
+        return self._credentials.token
+
     @classmethod
     async def start(
         cls,
