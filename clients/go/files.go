@@ -10,6 +10,7 @@ import (
 	"iter"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
@@ -232,11 +233,31 @@ func receiveFirst[T any](stream grpc.ServerStreamingClient[T], err error) (*T, e
 	return first, wrap(err)
 }
 
+// receiveContent returns the next response that is neither a heartbeat nor of a kind that this client does not know.
+func receiveContent[T any](stream grpc.ServerStreamingClient[T]) (*T, error) {
+	for {
+		response, err := stream.Recv()
+		if err != nil || hasContent(any(response).(proto.Message)) {
+			return response, err
+		}
+	}
+}
+
+func hasContent(response proto.Message) bool {
+	message := response.ProtoReflect()
+	groups := message.Descriptor().Oneofs()
+	if groups.Len() == 0 {
+		return true
+	}
+	kind := message.WhichOneof(groups.Get(0))
+	return kind != nil && kind.Name() != "heartbeat"
+}
+
 // responses iterates over a stream until it ends. A normal end yields no error.
 func responses[T any](stream grpc.ServerStreamingClient[T]) iter.Seq2[*T, error] {
 	return func(yield func(*T, error) bool) {
 		for {
-			response, err := stream.Recv()
+			response, err := receiveContent(stream)
 			if errors.Is(err, io.EOF) || !yield(response, wrap(err)) || err != nil {
 				return
 			}

@@ -53,7 +53,16 @@ func (s *networkSource) exchange(ctx context.Context, request *loopRequest) (_ *
 	if request.GetNext().GetWait() {
 		defer context.AfterFunc(ctx, func() { s.send(&loopRequest{Action: &npb.RunEventLoopRequest_Interrupt{Interrupt: true}}) })()
 	}
-	return s.stream.Recv()
+	return s.receive()
+}
+
+// receive returns the next response that is not a heartbeat.
+func (s *networkSource) receive() (*loopResponse, error) {
+	for {
+		if response, err := s.stream.Recv(); response.GetHeartbeat() == nil {
+			return response, err
+		}
+	}
 }
 
 func (s *networkSource) send(request *loopRequest) {
@@ -66,7 +75,7 @@ func (s *networkSource) close() {
 	s.sendMutex.Lock()
 	defer s.sendMutex.Unlock()
 	_ = s.stream.CloseSend()
-	_, _ = s.stream.Recv() // The server has canceled the handlers' calls when it ends the stream.
+	_, _ = s.receive() // The server has canceled the handlers' calls when it ends the stream.
 	s.cancel()
 }
 
@@ -230,8 +239,8 @@ func (s nodeSource) watchMembers() {
 		if snapshot := response.GetSnapshot(); snapshot != nil {
 			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberSnapshot{MemberSnapshot: snapshot}})
 			startLog()
-		} else {
-			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberChange{MemberChange: response.GetChange()}})
+		} else if change := response.GetChange(); change != nil {
+			s.emit(&npb.LoopEvent{Payload: &npb.LoopEvent_MemberChange{MemberChange: change}})
 		}
 	}
 	s.cancel(err)

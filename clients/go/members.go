@@ -207,7 +207,7 @@ func (w *MemberWatch) awaitChange() error {
 }
 
 func (w *MemberWatch) receive() error {
-	response, err := w.stream.Recv()
+	response, err := receiveContent(w.stream)
 	if err == nil {
 		w.unread, w.revision, w.isVirtual = response, response.Revision, response.VirtualTime
 	}

@@ -182,7 +182,7 @@ func (t transcript) steps15And16Explain(faultID string) {
 	}
 	t.equal(slices.ContainsFunc(missing.Obstacles, isPartition), true)
 	whole := must(t.network.Explain(t.ctx))(t.T)
-	t.equal([]any{whole.Converged, whole.MissingCount}, []any{false, 5})
+	t.equal([]any{whole.Converged, whole.MissingRangeCount}, []any{false, 5})
 }
 
 func (t transcript) step17Heal(faultID string) {

@@ -184,7 +184,7 @@ steps_15_and_16_explain() {
   assert_matches 15 "$response" '"node":"n5","origin":"n1","firstId":3,"lastId":3,"replicas":\["n[12]","n[12]"\]' '"kind":"OBSTACLE_KIND_LINK_FAILURE"' '"faultId":"cut"'
   assert_equal 15 "$(count '"converged"' "$response") $(count '"replicas"' "$response")" '0 1'
   response=$(network Explain)
-  assert_matches 16 "$response" '"missingCount":"5"'
+  assert_matches 16 "$response" '"missingRangeCount":"5"'
   assert_equal 16 "$(count '"converged"' "$response")" 0
 }
 

@@ -160,7 +160,7 @@ async function steps15And16Explain(network: Network, faultId: string): Promise<v
   expect(missing[0]?.obstacles).toContainEqual(
     expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_LINK_FAILURE, faultId }),
   );
-  expect(await network.explain()).toMatchObject({ converged: false, missingCount: 5n });
+  expect(await network.explain()).toMatchObject({ converged: false, missingRangeCount: 5n });
 }
 
 async function step17Heal(network: Network, faultId: string): Promise<void> {

@@ -2956,6 +2956,45 @@ func (x *MessageBatch) GetMessages() []*NodeMessage {
 	return nil
 }
 
+// A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
+// the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
+// know.
+type Heartbeat struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Heartbeat) Reset() {
+	*x = Heartbeat{}
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Heartbeat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Heartbeat) ProtoMessage() {}
+
+func (x *Heartbeat) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
+func (*Heartbeat) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+}
+
 // A heartbeat that WatchRumors sends while the stream is idle.
 type WatchProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2971,7 +3010,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2983,7 +3022,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2996,7 +3035,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WatchProgress) GetPendingMessage() string {
@@ -3024,7 +3063,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3036,7 +3075,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3049,7 +3088,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -3070,7 +3109,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3082,7 +3121,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3095,7 +3134,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -3116,7 +3155,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3167,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3180,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -3160,7 +3199,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3172,7 +3211,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3185,7 +3224,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 // Request message for NodeService.ListPeers.
@@ -3202,7 +3241,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3214,7 +3253,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3227,7 +3266,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -3257,7 +3296,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3269,7 +3308,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3282,7 +3321,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -3321,7 +3360,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3333,7 +3372,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3346,7 +3385,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Peer) GetAddress() string {
@@ -3419,7 +3458,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3431,7 +3470,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3444,7 +3483,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Member) GetName() string {
@@ -3523,7 +3562,7 @@ type MemberFilter struct {
 
 func (x *MemberFilter) Reset() {
 	*x = MemberFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3535,7 +3574,7 @@ func (x *MemberFilter) String() string {
 func (*MemberFilter) ProtoMessage() {}
 
 func (x *MemberFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3548,7 +3587,7 @@ func (x *MemberFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberFilter.ProtoReflect.Descriptor instead.
 func (*MemberFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *MemberFilter) GetStates() []MemberState {
@@ -3587,7 +3626,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3638,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3651,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListMembersRequest) GetPageSize() int32 {
@@ -3665,7 +3704,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3677,7 +3716,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3690,7 +3729,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -3723,7 +3762,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3735,7 +3774,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3748,7 +3787,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 // Response message for NodeService.WatchMembers.
@@ -3760,6 +3799,7 @@ type WatchMembersResponse struct {
 	//
 	//	*WatchMembersResponse_Snapshot
 	//	*WatchMembersResponse_Change
+	//	*WatchMembersResponse_Heartbeat
 	Event isWatchMembersResponse_Event `protobuf_oneof:"event"`
 	// The node's revision after this response (see `ListMembersResponse.revision`).
 	Revision string `protobuf:"bytes,3,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -3771,7 +3811,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3783,7 +3823,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3796,7 +3836,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WatchMembersResponse) GetEvent() isWatchMembersResponse_Event {
@@ -3819,6 +3859,15 @@ func (x *WatchMembersResponse) GetChange() *MemberChange {
 	if x != nil {
 		if x, ok := x.Event.(*WatchMembersResponse_Change); ok {
 			return x.Change
+		}
+	}
+	return nil
+}
+
+func (x *WatchMembersResponse) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		if x, ok := x.Event.(*WatchMembersResponse_Heartbeat); ok {
+			return x.Heartbeat
 		}
 	}
 	return nil
@@ -3853,9 +3902,16 @@ type WatchMembersResponse_Change struct {
 	Change *MemberChange `protobuf:"bytes,2,opt,name=change,proto3,oneof"`
 }
 
+type WatchMembersResponse_Heartbeat struct {
+	// Keeps an idle stream open. The other fields repeat the previous response.
+	Heartbeat *Heartbeat `protobuf:"bytes,5,opt,name=heartbeat,proto3,oneof"`
+}
+
 func (*WatchMembersResponse_Snapshot) isWatchMembersResponse_Event() {}
 
 func (*WatchMembersResponse_Change) isWatchMembersResponse_Event() {}
+
+func (*WatchMembersResponse_Heartbeat) isWatchMembersResponse_Event() {}
 
 // The members of a cluster at one point in time.
 type MemberSnapshot struct {
@@ -3871,7 +3927,7 @@ type MemberSnapshot struct {
 
 func (x *MemberSnapshot) Reset() {
 	*x = MemberSnapshot{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3939,7 @@ func (x *MemberSnapshot) String() string {
 func (*MemberSnapshot) ProtoMessage() {}
 
 func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +3952,7 @@ func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSnapshot.ProtoReflect.Descriptor instead.
 func (*MemberSnapshot) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MemberSnapshot) GetMembers() []*Member {
@@ -3928,7 +3984,7 @@ type MemberChange struct {
 
 func (x *MemberChange) Reset() {
 	*x = MemberChange{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3940,7 +3996,7 @@ func (x *MemberChange) String() string {
 func (*MemberChange) ProtoMessage() {}
 
 func (x *MemberChange) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3953,7 +4009,7 @@ func (x *MemberChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChange.ProtoReflect.Descriptor instead.
 func (*MemberChange) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MemberChange) GetMember() *Member {
@@ -3993,7 +4049,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4005,7 +4061,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4018,7 +4074,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -4047,7 +4103,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4059,7 +4115,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4072,7 +4128,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *JoinResponse) GetReachedAddresses() []string {
@@ -4097,7 +4153,7 @@ type UpdateTagsRequest struct {
 
 func (x *UpdateTagsRequest) Reset() {
 	*x = UpdateTagsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4109,7 +4165,7 @@ func (x *UpdateTagsRequest) String() string {
 func (*UpdateTagsRequest) ProtoMessage() {}
 
 func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4122,7 +4178,7 @@ func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTagsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpdateTagsRequest) GetTags() map[string]string {
@@ -4150,7 +4206,7 @@ type UpdateTagsResponse struct {
 
 func (x *UpdateTagsResponse) Reset() {
 	*x = UpdateTagsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4162,7 +4218,7 @@ func (x *UpdateTagsResponse) String() string {
 func (*UpdateTagsResponse) ProtoMessage() {}
 
 func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4231,7 @@ func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTagsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UpdateTagsResponse) GetTags() map[string]string {
@@ -4196,7 +4252,7 @@ type ForceLeaveRequest struct {
 
 func (x *ForceLeaveRequest) Reset() {
 	*x = ForceLeaveRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4208,7 +4264,7 @@ func (x *ForceLeaveRequest) String() string {
 func (*ForceLeaveRequest) ProtoMessage() {}
 
 func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +4277,7 @@ func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveRequest.ProtoReflect.Descriptor instead.
 func (*ForceLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ForceLeaveRequest) GetName() string {
@@ -4240,7 +4296,7 @@ type ForceLeaveResponse struct {
 
 func (x *ForceLeaveResponse) Reset() {
 	*x = ForceLeaveResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4252,7 +4308,7 @@ func (x *ForceLeaveResponse) String() string {
 func (*ForceLeaveResponse) ProtoMessage() {}
 
 func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4265,7 +4321,7 @@ func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveResponse.ProtoReflect.Descriptor instead.
 func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 // Request message for NodeService.SearchFiles.
@@ -4287,7 +4343,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4299,7 +4355,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4312,7 +4368,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -4346,6 +4402,7 @@ type SearchFilesResponse struct {
 	//	*SearchFilesResponse_Started
 	//	*SearchFilesResponse_Found
 	//	*SearchFilesResponse_Ended
+	//	*SearchFilesResponse_Heartbeat
 	Event         isSearchFilesResponse_Event `protobuf_oneof:"event"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4353,7 +4410,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4365,7 +4422,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4378,7 +4435,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -4415,6 +4472,15 @@ func (x *SearchFilesResponse) GetEnded() *SearchEnded {
 	return nil
 }
 
+func (x *SearchFilesResponse) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		if x, ok := x.Event.(*SearchFilesResponse_Heartbeat); ok {
+			return x.Heartbeat
+		}
+	}
+	return nil
+}
+
 type isSearchFilesResponse_Event interface {
 	isSearchFilesResponse_Event()
 }
@@ -4435,11 +4501,18 @@ type SearchFilesResponse_Ended struct {
 	Ended *SearchEnded `protobuf:"bytes,3,opt,name=ended,proto3,oneof"`
 }
 
+type SearchFilesResponse_Heartbeat struct {
+	// Keeps an idle stream open.
+	Heartbeat *Heartbeat `protobuf:"bytes,4,opt,name=heartbeat,proto3,oneof"`
+}
+
 func (*SearchFilesResponse_Started) isSearchFilesResponse_Event() {}
 
 func (*SearchFilesResponse_Found) isSearchFilesResponse_Event() {}
 
 func (*SearchFilesResponse_Ended) isSearchFilesResponse_Event() {}
+
+func (*SearchFilesResponse_Heartbeat) isSearchFilesResponse_Event() {}
 
 // A notification that a file search has started.
 type SearchStarted struct {
@@ -4452,7 +4525,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4464,7 +4537,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4477,7 +4550,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -4506,7 +4579,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4518,7 +4591,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4531,7 +4604,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -4583,7 +4656,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4595,7 +4668,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4608,7 +4681,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -4636,7 +4709,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4648,7 +4721,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4661,7 +4734,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -4680,7 +4753,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4692,7 +4765,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4705,7 +4778,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -4722,7 +4795,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4734,7 +4807,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4747,7 +4820,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -4777,7 +4850,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4789,7 +4862,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4802,7 +4875,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -4828,7 +4901,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4840,7 +4913,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4853,7 +4926,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -4865,7 +4938,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4877,7 +4950,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4890,7 +4963,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 // An entry in a node's routing table.
@@ -4910,7 +4983,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +4995,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5008,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Route) GetDestination() string {
@@ -4977,7 +5050,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4989,7 +5062,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5002,7 +5075,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -5077,7 +5150,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5089,7 +5162,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5102,7 +5175,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -5132,7 +5205,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5217,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5230,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *NodeFile) GetName() string {
@@ -5209,7 +5282,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5294,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5307,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -5264,7 +5337,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5276,7 +5349,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5289,7 +5362,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -5322,7 +5395,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5334,7 +5407,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5347,7 +5420,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5381,6 +5454,7 @@ type DownloadFileResponse struct {
 	//	*DownloadFileResponse_Started
 	//	*DownloadFileResponse_Progress
 	//	*DownloadFileResponse_File
+	//	*DownloadFileResponse_Heartbeat
 	Event         isDownloadFileResponse_Event `protobuf_oneof:"event"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5388,7 +5462,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5400,7 +5474,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5413,7 +5487,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5450,6 +5524,15 @@ func (x *DownloadFileResponse) GetFile() *NodeFile {
 	return nil
 }
 
+func (x *DownloadFileResponse) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		if x, ok := x.Event.(*DownloadFileResponse_Heartbeat); ok {
+			return x.Heartbeat
+		}
+	}
+	return nil
+}
+
 type isDownloadFileResponse_Event interface {
 	isDownloadFileResponse_Event()
 }
@@ -5469,11 +5552,18 @@ type DownloadFileResponse_File struct {
 	File *NodeFile `protobuf:"bytes,3,opt,name=file,proto3,oneof"`
 }
 
+type DownloadFileResponse_Heartbeat struct {
+	// Keeps an idle stream open.
+	Heartbeat *Heartbeat `protobuf:"bytes,4,opt,name=heartbeat,proto3,oneof"`
+}
+
 func (*DownloadFileResponse_Started) isDownloadFileResponse_Event() {}
 
 func (*DownloadFileResponse_Progress) isDownloadFileResponse_Event() {}
 
 func (*DownloadFileResponse_File) isDownloadFileResponse_Event() {}
+
+func (*DownloadFileResponse_Heartbeat) isDownloadFileResponse_Event() {}
 
 // A notification that a download is in progress.
 type DownloadStarted struct {
@@ -5486,7 +5576,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5498,7 +5588,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5511,7 +5601,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -5540,7 +5630,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5552,7 +5642,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5565,7 +5655,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -5618,7 +5708,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5630,7 +5720,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5643,7 +5733,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -5678,7 +5768,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5690,7 +5780,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5703,7 +5793,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -5724,7 +5814,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5736,7 +5826,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5749,7 +5839,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -5770,7 +5860,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5782,7 +5872,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5795,7 +5885,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -5814,7 +5904,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5826,7 +5916,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5839,7 +5929,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -5856,7 +5946,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5868,7 +5958,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5881,7 +5971,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -5907,7 +5997,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5919,7 +6009,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5932,7 +6022,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -5944,7 +6034,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5956,7 +6046,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5969,7 +6059,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -5983,7 +6073,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5995,7 +6085,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6008,7 +6098,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6032,7 +6122,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6044,7 +6134,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6057,7 +6147,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -6085,7 +6175,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6097,7 +6187,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6110,7 +6200,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6131,7 +6221,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6143,7 +6233,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6156,7 +6246,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -6176,6 +6266,7 @@ type WatchEventsResponse struct {
 	//	*WatchEventsResponse_Subscribed
 	//	*WatchEventsResponse_Event
 	//	*WatchEventsResponse_MissedEventCount
+	//	*WatchEventsResponse_Heartbeat
 	Payload       isWatchEventsResponse_Payload `protobuf_oneof:"payload"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6183,7 +6274,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6195,7 +6286,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6208,7 +6299,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6245,6 +6336,15 @@ func (x *WatchEventsResponse) GetMissedEventCount() uint64 {
 	return 0
 }
 
+func (x *WatchEventsResponse) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		if x, ok := x.Payload.(*WatchEventsResponse_Heartbeat); ok {
+			return x.Heartbeat
+		}
+	}
+	return nil
+}
+
 type isWatchEventsResponse_Payload interface {
 	isWatchEventsResponse_Payload()
 }
@@ -6264,11 +6364,18 @@ type WatchEventsResponse_MissedEventCount struct {
 	MissedEventCount uint64 `protobuf:"varint,3,opt,name=missed_event_count,json=missedEventCount,proto3,oneof"`
 }
 
+type WatchEventsResponse_Heartbeat struct {
+	// Keeps an idle stream open.
+	Heartbeat *Heartbeat `protobuf:"bytes,4,opt,name=heartbeat,proto3,oneof"`
+}
+
 func (*WatchEventsResponse_Subscribed) isWatchEventsResponse_Payload() {}
 
 func (*WatchEventsResponse_Event) isWatchEventsResponse_Payload() {}
 
 func (*WatchEventsResponse_MissedEventCount) isWatchEventsResponse_Payload() {}
+
+func (*WatchEventsResponse_Heartbeat) isWatchEventsResponse_Payload() {}
 
 // A protocol event in a node's trace. The event type determines which fields are set.
 type TraceEvent struct {
@@ -6332,7 +6439,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6344,7 +6451,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6357,7 +6464,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -6560,7 +6667,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6572,7 +6679,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6585,7 +6692,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 // Response message for NodeService.Shutdown.
@@ -6597,7 +6704,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6609,7 +6716,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6622,7 +6729,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -6818,7 +6925,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"\bCaughtUp\"D\n" +
 	"\fMessageBatch\x124\n" +
-	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"z\n" +
+	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"\v\n" +
+	"\tHeartbeat\"z\n" +
 	"\rWatchProgress\x12'\n" +
 	"\x0fpending_message\x18\x01 \x01(\tR\x0ependingMessage\x12@\n" +
 	"\x0estall_duration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\rstallDuration\"*\n" +
@@ -6876,10 +6984,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\amembers\x18\x01 \x03(\v2\x13.peerster.v1.MemberR\amembers\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\tR\brevision\"\x15\n" +
-	"\x13WatchMembersRequest\"\xce\x01\n" +
+	"\x13WatchMembersRequest\"\x86\x02\n" +
 	"\x14WatchMembersResponse\x129\n" +
 	"\bsnapshot\x18\x01 \x01(\v2\x1b.peerster.v1.MemberSnapshotH\x00R\bsnapshot\x123\n" +
-	"\x06change\x18\x02 \x01(\v2\x19.peerster.v1.MemberChangeH\x00R\x06change\x12\x1a\n" +
+	"\x06change\x18\x02 \x01(\v2\x19.peerster.v1.MemberChangeH\x00R\x06change\x126\n" +
+	"\theartbeat\x18\x05 \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeat\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\tR\brevision\x12!\n" +
 	"\fvirtual_time\x18\x04 \x01(\bR\vvirtualTimeB\a\n" +
 	"\x05event\"o\n" +
@@ -6913,11 +7022,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x12SearchFilesRequest\x12\x1a\n" +
 	"\bkeywords\x18\x01 \x03(\tR\bkeywords\x12\x16\n" +
 	"\x06budget\x18\x02 \x01(\x04R\x06budget\x12\x1b\n" +
-	"\tsearch_id\x18\x03 \x01(\rR\bsearchId\"\xba\x01\n" +
+	"\tsearch_id\x18\x03 \x01(\rR\bsearchId\"\xf2\x01\n" +
 	"\x13SearchFilesResponse\x126\n" +
 	"\astarted\x18\x01 \x01(\v2\x1a.peerster.v1.SearchStartedH\x00R\astarted\x120\n" +
 	"\x05found\x18\x02 \x01(\v2\x18.peerster.v1.SearchMatchH\x00R\x05found\x120\n" +
-	"\x05ended\x18\x03 \x01(\v2\x18.peerster.v1.SearchEndedH\x00R\x05endedB\a\n" +
+	"\x05ended\x18\x03 \x01(\v2\x18.peerster.v1.SearchEndedH\x00R\x05ended\x126\n" +
+	"\theartbeat\x18\x04 \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeatB\a\n" +
 	"\x05event\",\n" +
 	"\rSearchStarted\x12\x1b\n" +
 	"\tsearch_id\x18\x01 \x01(\rR\bsearchId\"\x93\x01\n" +
@@ -6972,11 +7082,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x13DownloadFileRequest\x12\x1a\n" +
 	"\bmetahash\x18\x01 \x01(\tR\bmetahash\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
-	"\asources\x18\x03 \x03(\tR\asources\"\xc3\x01\n" +
+	"\asources\x18\x03 \x03(\tR\asources\"\xfb\x01\n" +
 	"\x14DownloadFileResponse\x128\n" +
 	"\astarted\x18\x01 \x01(\v2\x1c.peerster.v1.DownloadStartedH\x00R\astarted\x12;\n" +
 	"\bprogress\x18\x02 \x01(\v2\x1d.peerster.v1.DownloadProgressH\x00R\bprogress\x12+\n" +
-	"\x04file\x18\x03 \x01(\v2\x15.peerster.v1.NodeFileH\x00R\x04fileB\a\n" +
+	"\x04file\x18\x03 \x01(\v2\x15.peerster.v1.NodeFileH\x00R\x04file\x126\n" +
+	"\theartbeat\x18\x04 \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeatB\a\n" +
 	"\x05event\"%\n" +
 	"\x0fDownloadStarted\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\xe9\x01\n" +
@@ -7012,13 +7123,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x13AwaitRumorsResponse\x12F\n" +
 	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"B\n" +
 	"\x12WatchEventsRequest\x12,\n" +
-	"\x05kinds\x18\x01 \x03(\x0e2\x16.peerster.v1.EventKindR\x05kinds\"\xbc\x01\n" +
+	"\x05kinds\x18\x01 \x03(\x0e2\x16.peerster.v1.EventKindR\x05kinds\"\xf4\x01\n" +
 	"\x13WatchEventsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
 	"subscribed\x12/\n" +
 	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12.\n" +
-	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCountB\t\n" +
+	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCount\x126\n" +
+	"\theartbeat\x18\x04 \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeatB\t\n" +
 	"\apayload\"\x90\x06\n" +
 	"\n" +
 	"TraceEvent\x12*\n" +
@@ -7174,7 +7286,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
@@ -7210,212 +7322,217 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*Subscribed)(nil),                // 31: peerster.v1.Subscribed
 	(*CaughtUp)(nil),                  // 32: peerster.v1.CaughtUp
 	(*MessageBatch)(nil),              // 33: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),             // 34: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 35: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 36: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 37: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 38: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 39: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 40: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 41: peerster.v1.Peer
-	(*Member)(nil),                    // 42: peerster.v1.Member
-	(*MemberFilter)(nil),              // 43: peerster.v1.MemberFilter
-	(*ListMembersRequest)(nil),        // 44: peerster.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),       // 45: peerster.v1.ListMembersResponse
-	(*WatchMembersRequest)(nil),       // 46: peerster.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),      // 47: peerster.v1.WatchMembersResponse
-	(*MemberSnapshot)(nil),            // 48: peerster.v1.MemberSnapshot
-	(*MemberChange)(nil),              // 49: peerster.v1.MemberChange
-	(*JoinRequest)(nil),               // 50: peerster.v1.JoinRequest
-	(*JoinResponse)(nil),              // 51: peerster.v1.JoinResponse
-	(*UpdateTagsRequest)(nil),         // 52: peerster.v1.UpdateTagsRequest
-	(*UpdateTagsResponse)(nil),        // 53: peerster.v1.UpdateTagsResponse
-	(*ForceLeaveRequest)(nil),         // 54: peerster.v1.ForceLeaveRequest
-	(*ForceLeaveResponse)(nil),        // 55: peerster.v1.ForceLeaveResponse
-	(*SearchFilesRequest)(nil),        // 56: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 57: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 58: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 59: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 60: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 61: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 62: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 63: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 64: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 65: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 66: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 67: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 68: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 69: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 70: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 71: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 72: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 73: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 74: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 75: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 76: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 77: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 78: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 79: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 80: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 81: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),         // 82: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),        // 83: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),   // 84: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 85: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 86: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 87: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 88: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 89: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 90: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 91: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 92: peerster.v1.ShutdownResponse
-	nil,                               // 93: peerster.v1.MembershipSummary.TagsEntry
-	nil,                               // 94: peerster.v1.Member.TagsEntry
-	nil,                               // 95: peerster.v1.MemberFilter.TagsEntry
-	nil,                               // 96: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                               // 97: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*timestamppb.Timestamp)(nil),     // 98: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 99: google.protobuf.Duration
+	(*Heartbeat)(nil),                 // 34: peerster.v1.Heartbeat
+	(*WatchProgress)(nil),             // 35: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 36: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 37: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 38: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 39: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 40: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 41: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 42: peerster.v1.Peer
+	(*Member)(nil),                    // 43: peerster.v1.Member
+	(*MemberFilter)(nil),              // 44: peerster.v1.MemberFilter
+	(*ListMembersRequest)(nil),        // 45: peerster.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),       // 46: peerster.v1.ListMembersResponse
+	(*WatchMembersRequest)(nil),       // 47: peerster.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),      // 48: peerster.v1.WatchMembersResponse
+	(*MemberSnapshot)(nil),            // 49: peerster.v1.MemberSnapshot
+	(*MemberChange)(nil),              // 50: peerster.v1.MemberChange
+	(*JoinRequest)(nil),               // 51: peerster.v1.JoinRequest
+	(*JoinResponse)(nil),              // 52: peerster.v1.JoinResponse
+	(*UpdateTagsRequest)(nil),         // 53: peerster.v1.UpdateTagsRequest
+	(*UpdateTagsResponse)(nil),        // 54: peerster.v1.UpdateTagsResponse
+	(*ForceLeaveRequest)(nil),         // 55: peerster.v1.ForceLeaveRequest
+	(*ForceLeaveResponse)(nil),        // 56: peerster.v1.ForceLeaveResponse
+	(*SearchFilesRequest)(nil),        // 57: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 58: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 59: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 60: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 61: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 62: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 63: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 64: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 65: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 66: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 67: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 68: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 69: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 70: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 71: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 72: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 73: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 74: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 75: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 76: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 77: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 78: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 79: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 80: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 81: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 82: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),         // 83: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),        // 84: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),   // 85: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 86: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 87: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 88: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 89: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 90: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 91: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 92: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 93: peerster.v1.ShutdownResponse
+	nil,                               // 94: peerster.v1.MembershipSummary.TagsEntry
+	nil,                               // 95: peerster.v1.Member.TagsEntry
+	nil,                               // 96: peerster.v1.MemberFilter.TagsEntry
+	nil,                               // 97: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                               // 98: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*timestamppb.Timestamp)(nil),     // 99: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 100: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	98,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	99,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	98,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	99,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	21,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	20,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
 	19,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	98,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	93,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	99,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	99,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	94,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	100, // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
 	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	99,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	99,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	100, // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	100, // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
 	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
 	26,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	99,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	100, // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
 	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
 	26,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	99,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	100, // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
 	31,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	33,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	34,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	35,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
 	32,  // 28: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
 	11,  // 29: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	10,  // 30: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	99,  // 31: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
-	41,  // 32: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	41,  // 33: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	98,  // 34: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	100, // 31: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	42,  // 32: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	42,  // 33: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	99,  // 34: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
 	3,   // 35: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
 	4,   // 36: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
 	5,   // 37: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
 	6,   // 38: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	98,  // 39: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	94,  // 40: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	99,  // 39: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	95,  // 40: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
 	5,   // 41: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	95,  // 42: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	43,  // 43: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	99,  // 44: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	42,  // 45: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	48,  // 46: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	49,  // 47: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	42,  // 48: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	42,  // 49: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 50: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	98,  // 51: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	99,  // 52: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	96,  // 53: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	97,  // 54: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	58,  // 55: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	59,  // 56: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	60,  // 57: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	7,   // 58: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	67,  // 59: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	70,  // 60: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	70,  // 61: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	75,  // 62: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	76,  // 63: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	70,  // 64: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	77,  // 65: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 66: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 67: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	99,  // 68: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 69: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 70: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	31,  // 71: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	90,  // 72: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	8,   // 73: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	98,  // 74: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 75: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 76: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	59,  // 77: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 78: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 79: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	22,  // 80: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	24,  // 81: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	27,  // 82: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	29,  // 83: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	35,  // 84: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	37,  // 85: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	39,  // 86: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	44,  // 87: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	46,  // 88: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	50,  // 89: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	52,  // 90: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	54,  // 91: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
-	56,  // 92: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	61,  // 93: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	63,  // 94: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	65,  // 95: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	68,  // 96: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	71,  // 97: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	73,  // 98: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	78,  // 99: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	80,  // 100: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	82,  // 101: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	84,  // 102: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	86,  // 103: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	88,  // 104: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	91,  // 105: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 106: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	23,  // 107: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	25,  // 108: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	28,  // 109: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	30,  // 110: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	36,  // 111: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	38,  // 112: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	40,  // 113: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	45,  // 114: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	47,  // 115: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	51,  // 116: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	53,  // 117: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	55,  // 118: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
-	57,  // 119: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	62,  // 120: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	64,  // 121: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	66,  // 122: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	69,  // 123: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	72,  // 124: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	74,  // 125: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	79,  // 126: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	81,  // 127: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	83,  // 128: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	85,  // 129: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	87,  // 130: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	89,  // 131: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	92,  // 132: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	106, // [106:133] is the sub-list for method output_type
-	79,  // [79:106] is the sub-list for method input_type
-	79,  // [79:79] is the sub-list for extension type_name
-	79,  // [79:79] is the sub-list for extension extendee
-	0,   // [0:79] is the sub-list for field type_name
+	96,  // 42: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	44,  // 43: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	100, // 44: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	43,  // 45: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	49,  // 46: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	50,  // 47: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	34,  // 48: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	43,  // 49: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	43,  // 50: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 51: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	99,  // 52: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	100, // 53: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	97,  // 54: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	98,  // 55: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	59,  // 56: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	60,  // 57: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	61,  // 58: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	34,  // 59: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	7,   // 60: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	68,  // 61: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	71,  // 62: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	71,  // 63: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	76,  // 64: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	77,  // 65: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	71,  // 66: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	34,  // 67: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	78,  // 68: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 69: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 70: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	100, // 71: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 72: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 73: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	31,  // 74: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	91,  // 75: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	34,  // 76: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	8,   // 77: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	99,  // 78: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 79: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 80: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	60,  // 81: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 82: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 83: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	22,  // 84: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	24,  // 85: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	27,  // 86: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	29,  // 87: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	36,  // 88: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	38,  // 89: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	40,  // 90: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	45,  // 91: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	47,  // 92: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	51,  // 93: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	53,  // 94: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	55,  // 95: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	57,  // 96: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	62,  // 97: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	64,  // 98: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	66,  // 99: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	69,  // 100: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	72,  // 101: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	74,  // 102: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	79,  // 103: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	81,  // 104: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	83,  // 105: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	85,  // 106: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	87,  // 107: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	89,  // 108: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	92,  // 109: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 110: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	23,  // 111: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	25,  // 112: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	28,  // 113: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	30,  // 114: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	37,  // 115: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	39,  // 116: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	41,  // 117: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	46,  // 118: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	48,  // 119: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	52,  // 120: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	54,  // 121: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	56,  // 122: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	58,  // 123: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	63,  // 124: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	65,  // 125: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	67,  // 126: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	70,  // 127: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	73,  // 128: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	75,  // 129: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	80,  // 130: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	82,  // 131: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	84,  // 132: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	86,  // 133: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	88,  // 134: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	90,  // 135: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	93,  // 136: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	110, // [110:137] is the sub-list for method output_type
+	83,  // [83:110] is the sub-list for method input_type
+	83,  // [83:83] is the sub-list for extension type_name
+	83,  // [83:83] is the sub-list for extension extendee
+	0,   // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -7445,31 +7562,35 @@ func file_peerster_v1_node_proto_init() {
 		(*WatchRumorsResponse_CaughtUp)(nil),
 	}
 	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[38].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[39].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),
+		(*WatchMembersResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[48].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[49].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
+		(*SearchFilesResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[59].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[60].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[65].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[66].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
+		(*DownloadFileResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[80].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[81].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
+		(*WatchEventsResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[81].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[82].OneofWrappers = []any{
 		(*TraceEvent_Text)(nil),
 		(*TraceEvent_Data)(nil),
 	}
@@ -7479,7 +7600,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   89,
+			NumMessages:   90,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

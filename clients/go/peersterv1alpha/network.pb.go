@@ -6144,6 +6144,7 @@ type RunEventLoopResponse struct {
 	//	*RunEventLoopResponse_DeadlineReached
 	//	*RunEventLoopResponse_Livelock
 	//	*RunEventLoopResponse_Error
+	//	*RunEventLoopResponse_Heartbeat
 	Outcome       isRunEventLoopResponse_Outcome `protobuf_oneof:"outcome"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6245,6 +6246,15 @@ func (x *RunEventLoopResponse) GetError() *CallError {
 	return nil
 }
 
+func (x *RunEventLoopResponse) GetHeartbeat() *peersterv1.Heartbeat {
+	if x != nil {
+		if x, ok := x.Outcome.(*RunEventLoopResponse_Heartbeat); ok {
+			return x.Heartbeat
+		}
+	}
+	return nil
+}
+
 type isRunEventLoopResponse_Outcome interface {
 	isRunEventLoopResponse_Outcome()
 }
@@ -6276,6 +6286,11 @@ type RunEventLoopResponse_Error struct {
 	Error *CallError `protobuf:"bytes,7,opt,name=error,proto3,oneof"`
 }
 
+type RunEventLoopResponse_Heartbeat struct {
+	// Keeps an idle stream open. This response does not answer a request, and has no other fields.
+	Heartbeat *peersterv1.Heartbeat `protobuf:"bytes,8,opt,name=heartbeat,proto3,oneof"`
+}
+
 func (*RunEventLoopResponse_Opened) isRunEventLoopResponse_Outcome() {}
 
 func (*RunEventLoopResponse_Result) isRunEventLoopResponse_Outcome() {}
@@ -6285,6 +6300,8 @@ func (*RunEventLoopResponse_DeadlineReached) isRunEventLoopResponse_Outcome() {}
 func (*RunEventLoopResponse_Livelock) isRunEventLoopResponse_Outcome() {}
 
 func (*RunEventLoopResponse_Error) isRunEventLoopResponse_Outcome() {}
+
+func (*RunEventLoopResponse_Heartbeat) isRunEventLoopResponse_Outcome() {}
 
 // The state that a client needs to keep the clock and the batch of an event loop current.
 //
@@ -7234,6 +7251,7 @@ type WatchNetworkResponse struct {
 	//	*WatchNetworkResponse_Batch
 	//	*WatchNetworkResponse_MissedEventCount
 	//	*WatchNetworkResponse_Aggregate
+	//	*WatchNetworkResponse_Heartbeat
 	Event isWatchNetworkResponse_Event `protobuf_oneof:"event"`
 	// An opaque token for the position after this response. Pass it to WatchNetwork to resume after a disconnect.
 	ResumeToken   string `protobuf:"bytes,5,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
@@ -7314,6 +7332,15 @@ func (x *WatchNetworkResponse) GetAggregate() *NetworkAggregate {
 	return nil
 }
 
+func (x *WatchNetworkResponse) GetHeartbeat() *peersterv1.Heartbeat {
+	if x != nil {
+		if x, ok := x.Event.(*WatchNetworkResponse_Heartbeat); ok {
+			return x.Heartbeat
+		}
+	}
+	return nil
+}
+
 func (x *WatchNetworkResponse) GetResumeToken() string {
 	if x != nil {
 		return x.ResumeToken
@@ -7346,6 +7373,11 @@ type WatchNetworkResponse_Aggregate struct {
 	Aggregate *NetworkAggregate `protobuf:"bytes,4,opt,name=aggregate,proto3,oneof"`
 }
 
+type WatchNetworkResponse_Heartbeat struct {
+	// Keeps an idle stream open. The resume token is unchanged.
+	Heartbeat *peersterv1.Heartbeat `protobuf:"bytes,6,opt,name=heartbeat,proto3,oneof"`
+}
+
 func (*WatchNetworkResponse_Subscribed) isWatchNetworkResponse_Event() {}
 
 func (*WatchNetworkResponse_Batch) isWatchNetworkResponse_Event() {}
@@ -7353,6 +7385,8 @@ func (*WatchNetworkResponse_Batch) isWatchNetworkResponse_Event() {}
 func (*WatchNetworkResponse_MissedEventCount) isWatchNetworkResponse_Event() {}
 
 func (*WatchNetworkResponse_Aggregate) isWatchNetworkResponse_Event() {}
+
+func (*WatchNetworkResponse_Heartbeat) isWatchNetworkResponse_Event() {}
 
 // A group of events that is delivered in one WatchNetwork response.
 type NetworkEventBatch struct {
@@ -8498,7 +8532,7 @@ type ExplainResponse struct {
 	// The first 100 ranges of missing rumors.
 	Missing []*MissingRumors `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`
 	// The total number of ranges of missing rumors, including ranges that are omitted from `missing`.
-	MissingCount uint64 `protobuf:"varint,4,opt,name=missing_count,json=missingCount,proto3" json:"missing_count,omitempty"`
+	MissingRangeCount uint64 `protobuf:"varint,4,opt,name=missing_range_count,json=missingRangeCount,proto3" json:"missing_range_count,omitempty"`
 	// The last 20 matching private messages, followed by the last 20 matching downloads with one entry per source. If the
 	// request specified no subject, messages and files that have arrived are omitted.
 	Deliveries    []*Delivery `protobuf:"bytes,5,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
@@ -8557,9 +8591,9 @@ func (x *ExplainResponse) GetMissing() []*MissingRumors {
 	return nil
 }
 
-func (x *ExplainResponse) GetMissingCount() uint64 {
+func (x *ExplainResponse) GetMissingRangeCount() uint64 {
 	if x != nil {
-		return x.MissingCount
+		return x.MissingRangeCount
 	}
 	return 0
 }
@@ -10866,7 +10900,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x18\n" +
 	"\arequest\x18\x04 \x01(\fR\arequest\x123\n" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x18\n" +
-	"\ahandler\x18\x06 \x01(\tR\ahandler\"\xff\x02\n" +
+	"\ahandler\x18\x06 \x01(\tR\ahandler\"\xb7\x03\n" +
 	"\x14RunEventLoopResponse\x124\n" +
 	"\x05state\x18\x01 \x01(\v2\x1e.peerster.v1alpha.NetworkStateR\x05state\x126\n" +
 	"\x05batch\x18\x02 \x01(\v2 .peerster.v1alpha.LoopEventBatchR\x05batch\x126\n" +
@@ -10874,7 +10908,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06result\x18\x04 \x01(\v2\x1c.peerster.v1alpha.CallResultH\x00R\x06result\x12+\n" +
 	"\x10deadline_reached\x18\x05 \x01(\bH\x00R\x0fdeadlineReached\x12\x1c\n" +
 	"\blivelock\x18\x06 \x01(\tH\x00R\blivelock\x123\n" +
-	"\x05error\x18\a \x01(\v2\x1b.peerster.v1alpha.CallErrorH\x00R\x05errorB\t\n" +
+	"\x05error\x18\a \x01(\v2\x1b.peerster.v1alpha.CallErrorH\x00R\x05error\x126\n" +
+	"\theartbeat\x18\b \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeatB\t\n" +
 	"\aoutcome\"\x88\x01\n" +
 	"\fNetworkState\x12\x1d\n" +
 	"\n" +
@@ -10935,14 +10970,15 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x03 \x01(\bR\rfromBeginning\x12<\n" +
 	"\x06filter\x18\x04 \x01(\v2$.peerster.v1alpha.NetworkEventFilterR\x06filter\x12H\n" +
-	"\x12aggregate_interval\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11aggregateInterval\"\xae\x02\n" +
+	"\x12aggregate_interval\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11aggregateInterval\"\xe6\x02\n" +
 	"\x14WatchNetworkResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
 	"subscribed\x12;\n" +
 	"\x05batch\x18\x02 \x01(\v2#.peerster.v1alpha.NetworkEventBatchH\x00R\x05batch\x12.\n" +
 	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCount\x12B\n" +
-	"\taggregate\x18\x04 \x01(\v2\".peerster.v1alpha.NetworkAggregateH\x00R\taggregate\x12!\n" +
+	"\taggregate\x18\x04 \x01(\v2\".peerster.v1alpha.NetworkAggregateH\x00R\taggregate\x126\n" +
+	"\theartbeat\x18\x06 \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeat\x12!\n" +
 	"\fresume_token\x18\x05 \x01(\tR\vresumeTokenB\a\n" +
 	"\x05event\"K\n" +
 	"\x11NetworkEventBatch\x126\n" +
@@ -11028,12 +11064,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\bmetahash\x18\x06 \x01(\tR\bmetahash\x12\x12\n" +
 	"\x04path\x18\a \x03(\tR\x04path\x121\n" +
 	"\x04link\x18\b \x01(\v2\x1d.peerster.v1alpha.NetworkLinkR\x04link\x12\x19\n" +
-	"\bfault_id\x18\t \x01(\tR\afaultId\"\xed\x01\n" +
+	"\bfault_id\x18\t \x01(\tR\afaultId\"\xf8\x01\n" +
 	"\x0fExplainResponse\x12\x1c\n" +
 	"\tconverged\x18\x01 \x01(\bR\tconverged\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x129\n" +
-	"\amissing\x18\x03 \x03(\v2\x1f.peerster.v1alpha.MissingRumorsR\amissing\x12#\n" +
-	"\rmissing_count\x18\x04 \x01(\x04R\fmissingCount\x12:\n" +
+	"\amissing\x18\x03 \x03(\v2\x1f.peerster.v1alpha.MissingRumorsR\amissing\x12.\n" +
+	"\x13missing_range_count\x18\x04 \x01(\x04R\x11missingRangeCount\x12:\n" +
 	"\n" +
 	"deliveries\x18\x05 \x03(\v2\x1a.peerster.v1alpha.DeliveryR\n" +
 	"deliveries\"\x8f\x02\n" +
@@ -11465,15 +11501,16 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil),         // 143: google.protobuf.Timestamp
 	(*peersterv1.Setting)(nil),            // 144: peerster.v1.Setting
 	(*peersterv1.VersionVectorEntry)(nil), // 145: peerster.v1.VersionVectorEntry
-	(*peersterv1.NodeMessage)(nil),        // 146: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 147: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 148: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 149: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 150: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 151: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 152: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 153: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 154: peerster.v1.MemberChangeReason
+	(*peersterv1.Heartbeat)(nil),          // 146: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 147: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 148: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 149: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 150: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 151: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 152: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 153: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 154: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 155: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
@@ -11585,147 +11622,149 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	85,  // 106: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
 	86,  // 107: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
 	87,  // 108: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	142, // 109: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	143, // 110: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	87,  // 111: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	89,  // 112: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	90,  // 113: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	86,  // 114: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	146, // 115: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	147, // 116: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	148, // 117: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	149, // 118: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	142, // 119: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	142, // 120: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	145, // 121: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 122: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	150, // 123: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	95,  // 124: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	142, // 125: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	151, // 126: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	98,  // 127: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	106, // 128: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	99,  // 129: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	142, // 130: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	101, // 131: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	102, // 132: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 133: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	103, // 134: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	104, // 135: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	152, // 136: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	100, // 137: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	153, // 138: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	154, // 139: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	142, // 140: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	142, // 141: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	142, // 142: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	105, // 143: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	107, // 144: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	109, // 145: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	110, // 146: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 147: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	11,  // 148: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	113, // 149: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	111, // 150: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	114, // 151: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 152: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	11,  // 153: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	142, // 154: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	142, // 155: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	115, // 156: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	115, // 157: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	120, // 158: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	142, // 159: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	142, // 160: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	129, // 161: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	125, // 162: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	8,   // 163: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	126, // 164: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	141, // 165: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	142, // 166: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	128, // 167: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	127, // 168: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	142, // 169: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	142, // 170: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 171: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	142, // 172: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	131, // 173: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	105, // 174: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	142, // 175: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	130, // 176: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	142, // 177: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	142, // 178: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	136, // 179: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	29,  // 180: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	67,  // 181: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	142, // 182: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	29,  // 183: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	32,  // 184: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	34,  // 185: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	36,  // 186: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	38,  // 187: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	40,  // 188: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	42,  // 189: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	44,  // 190: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	46,  // 191: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	48,  // 192: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	50,  // 193: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	52,  // 194: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	54,  // 195: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	56,  // 196: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	58,  // 197: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	60,  // 198: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	62,  // 199: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	68,  // 200: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	70,  // 201: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	75,  // 202: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	77,  // 203: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	91,  // 204: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	93,  // 205: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	96,  // 206: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	108, // 207: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	116, // 208: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	118, // 209: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	121, // 210: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	123, // 211: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	134, // 212: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	132, // 213: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	31,  // 214: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	33,  // 215: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	35,  // 216: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	37,  // 217: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	39,  // 218: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	41,  // 219: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	43,  // 220: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	45,  // 221: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	47,  // 222: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	49,  // 223: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	51,  // 224: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	53,  // 225: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	55,  // 226: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	57,  // 227: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	59,  // 228: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	61,  // 229: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	63,  // 230: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	69,  // 231: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	71,  // 232: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	76,  // 233: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	83,  // 234: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	92,  // 235: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	94,  // 236: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	97,  // 237: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	112, // 238: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	117, // 239: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	119, // 240: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	122, // 241: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	124, // 242: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	135, // 243: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	133, // 244: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	214, // [214:245] is the sub-list for method output_type
-	183, // [183:214] is the sub-list for method input_type
-	183, // [183:183] is the sub-list for extension type_name
-	183, // [183:183] is the sub-list for extension extendee
-	0,   // [0:183] is the sub-list for field type_name
+	146, // 109: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	142, // 110: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	143, // 111: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	87,  // 112: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	89,  // 113: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	90,  // 114: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	86,  // 115: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	147, // 116: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	148, // 117: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	149, // 118: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	150, // 119: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	142, // 120: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	142, // 121: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	145, // 122: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 123: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	151, // 124: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	95,  // 125: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	142, // 126: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	152, // 127: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	98,  // 128: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	106, // 129: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	146, // 130: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	99,  // 131: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	142, // 132: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	101, // 133: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	102, // 134: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 135: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	103, // 136: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	104, // 137: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	153, // 138: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	100, // 139: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	154, // 140: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	155, // 141: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	142, // 142: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	142, // 143: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	142, // 144: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	105, // 145: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	107, // 146: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	109, // 147: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	110, // 148: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 149: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	11,  // 150: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	113, // 151: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	111, // 152: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	114, // 153: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 154: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	11,  // 155: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	142, // 156: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	142, // 157: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	115, // 158: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	115, // 159: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	120, // 160: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	142, // 161: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	142, // 162: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	129, // 163: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	125, // 164: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	8,   // 165: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	126, // 166: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	141, // 167: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	142, // 168: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	128, // 169: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	127, // 170: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	142, // 171: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	142, // 172: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 173: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	142, // 174: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	131, // 175: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	105, // 176: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	142, // 177: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	130, // 178: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	142, // 179: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	142, // 180: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	136, // 181: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	29,  // 182: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	67,  // 183: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	142, // 184: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	29,  // 185: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	32,  // 186: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	34,  // 187: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	36,  // 188: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	38,  // 189: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	40,  // 190: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	42,  // 191: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	44,  // 192: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	46,  // 193: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	48,  // 194: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	50,  // 195: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	52,  // 196: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	54,  // 197: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	56,  // 198: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	58,  // 199: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	60,  // 200: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	62,  // 201: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	68,  // 202: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	70,  // 203: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	75,  // 204: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	77,  // 205: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	91,  // 206: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	93,  // 207: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	96,  // 208: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	108, // 209: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	116, // 210: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	118, // 211: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	121, // 212: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	123, // 213: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	134, // 214: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	132, // 215: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	31,  // 216: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	33,  // 217: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	35,  // 218: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	37,  // 219: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	39,  // 220: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	41,  // 221: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	43,  // 222: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	45,  // 223: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	47,  // 224: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	49,  // 225: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	51,  // 226: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	53,  // 227: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	55,  // 228: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	57,  // 229: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	59,  // 230: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	61,  // 231: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	63,  // 232: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	69,  // 233: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	71,  // 234: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	76,  // 235: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	83,  // 236: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	92,  // 237: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	94,  // 238: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	97,  // 239: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	112, // 240: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	117, // 241: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	119, // 242: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	122, // 243: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	124, // 244: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	135, // 245: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	133, // 246: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	216, // [216:247] is the sub-list for method output_type
+	185, // [185:216] is the sub-list for method input_type
+	185, // [185:185] is the sub-list for extension type_name
+	185, // [185:185] is the sub-list for extension extendee
+	0,   // [0:185] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -11791,6 +11830,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_DeadlineReached)(nil),
 		(*RunEventLoopResponse_Livelock)(nil),
 		(*RunEventLoopResponse_Error)(nil),
+		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[80].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
@@ -11807,6 +11847,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
+		(*WatchNetworkResponse_Heartbeat)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[90].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),

@@ -224,7 +224,7 @@ type NetworkServiceClient interface {
 	// on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
 	//
 	// Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-	// and the stream stays open.
+	// and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
 	//
 	// Errors:
 	//
@@ -785,7 +785,7 @@ type NetworkServiceServer interface {
 	// on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
 	//
 	// Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-	// and the stream stays open.
+	// and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
 	//
 	// Errors:
 	//

@@ -151,7 +151,7 @@ def steps_15_and_16_explain(network: Network, fault_id: str) -> None:
     )
     assert (ObstacleKind.LINK_FAILURE, fault_id) in [(each.kind, each.fault_id) for each in missing.obstacles]
     whole = network.explain()
-    assert (whole.converged, whole.missing_count) == (False, 5)
+    assert (whole.converged, whole.missing_range_count) == (False, 5)
 
 
 def step_17_heal(network: Network, fault_id: str) -> None:

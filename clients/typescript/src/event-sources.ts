@@ -39,7 +39,7 @@ export class NetworkSource {
 
   async exchange(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
     this.requests.push(request);
-    return (await this.responses.next()).value ?? Promise.reject(loopClosedError());
+    return (await this.read()) ?? Promise.reject(loopClosedError());
   }
 
   interrupt(): void {
@@ -48,7 +48,15 @@ export class NetworkSource {
 
   async close(): Promise<void> {
     this.requests.push(null);
-    await this.responses.next().catch(() => {}); // The network may be gone, and the loop with it.
+    await this.read().catch(() => {}); // The network may be gone, and the loop with it.
+  }
+
+  /** Returns the next response that is not a heartbeat, or undefined at the end of the stream. */
+  private async read(): Promise<api.RunEventLoopResponse | undefined> {
+    for (;;) {
+      const { value } = await this.responses.next();
+      if (value?.outcome?.$case !== 'heartbeat') return value;
+    }
   }
 }
 

@@ -53,15 +53,15 @@ async function* readUpdates(
   let isFirst = true;
   try {
     for await (const { event, revision, virtualTime } of connection.node.watchMembers({}, deadline.callOptions)) {
+      if (event?.$case !== 'snapshot' && event?.$case !== 'change') continue;
       deadline.clear();
       if (isFirst) options.onSubscribed?.(state.hasSubscribed);
       isFirst = false;
       state.hasSubscribed = true;
       state.isVirtual = virtualTime;
       state.revision = revision;
-      if (event?.$case === 'snapshot') yield { kind: 'snapshot', ...event.value };
-      else if (event?.$case === 'change')
-        yield { kind: 'change', ...event.value, member: event.value.member as Member };
+      if (event.$case === 'snapshot') yield { kind: 'snapshot', ...event.value };
+      else yield { kind: 'change', ...event.value, member: event.value.member as Member };
       yield* awaitChange(connection, revision, virtualTime, options, deadline);
     }
     deadline.throwIfExpired();

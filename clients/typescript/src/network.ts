@@ -209,8 +209,12 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *
    * @param filter - Selects the events. See NetworkEventFilter in docs/reference/api.md.
    */
-  events(filter?: DeepPartial<NetworkEventFilter>, options: CallOptions = {}): AsyncIterable<WatchNetworkResponse> {
-    return this.rpc.watchNetwork({ network: this.name, filter }, options);
+  async *events(
+    filter?: DeepPartial<NetworkEventFilter>,
+    options: CallOptions = {},
+  ): AsyncIterable<WatchNetworkResponse> {
+    for await (const response of this.rpc.watchNetwork({ network: this.name, filter }, options))
+      if (response.event !== undefined && response.event.$case !== 'heartbeat') yield response;
   }
 
   /** Fetches the network's summary, settings and active faults, and its first 1,000 nodes and 10,000 links. */

@@ -37,6 +37,7 @@ import {
   raiseResetLimit,
   registerCall,
 } from './grpc-streams.js';
+import { type Heartbeats, withHeartbeats } from './heartbeats.js';
 import type { PortAccess } from './port-access.js';
 import type { SharedPort } from './shared-port.js';
 
@@ -94,7 +95,11 @@ export interface ListeningServer extends GrpcServer, BoundPort {
  * Starts a gRPC server with the given methods. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed,
  * and INVALID_SETTING if the certificates or the token file are unusable.
  */
-export async function listen(options: ListenOptions, handled: readonly RpcMethod[]): Promise<ListeningServer> {
+export async function listen(
+  options: ListenOptions,
+  handled: readonly RpcMethod[],
+  heartbeats?: Heartbeats,
+): Promise<ListeningServer> {
   const { port: requestedPort, shutdown, calls, limits, maxConnections = LIMITS.apiConnections } = options;
   if (!Number.isInteger(maxConnections) || maxConnections < 1 || maxConnections > MAX_CONNECTION_LIMIT)
     throw invalidSetting(
@@ -108,7 +113,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
     'grpc.enable_channelz': 0,
     ...connectionLimits(),
   });
-  const methods = handled.map((method) => instrumentMethod(meterMethod(method), options));
+  const methods = handled.map((method) => instrumentMethod(meterMethod(withHeartbeats(method, heartbeats)), options));
   for (const method of methods)
     server.add({ call: toRawDefinition(method) }, {
       call: method.responseStream ? method.call : toUnaryHandler(method),

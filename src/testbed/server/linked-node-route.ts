@@ -36,7 +36,11 @@ const REWRITERS: Readonly<Record<string, Rewriter>> = {
   ListPeers: rewriter(api.ListPeersResponse, 'address', ({ peers }) => peers),
   ListMembers: rewriter(api.ListMembersResponse, 'address', ({ members }) => members),
   WatchMembers: rewriter(api.WatchMembersResponse, 'address', ({ event }) =>
-    event?.$case === 'snapshot' ? event.value.members : event?.value.member ? [event.value.member] : [],
+    event?.$case === 'snapshot'
+      ? event.value.members
+      : event?.$case === 'change' && event.value.member
+        ? [event.value.member]
+        : [],
   ),
   Join: (bytes, translate) => {
     const { reachedAddresses } = api.JoinResponse.decode(bytes);

@@ -4,10 +4,12 @@ import { setMaxListeners } from 'node:events';
 import { serveWeb } from '../../api/gateway/web-server.js';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import type { BindOptions, PortLabels } from '../../api/server/bind.js';
+import { HEARTBEAT, type Heartbeats, NODE_HEARTBEATS } from '../../api/server/heartbeats.js';
 import { type GrpcServer, type ListeningServer, listen } from '../../api/server/listen.js';
 import type { PortAccess } from '../../api/server/port-access.js';
 import { createReflectionMethods } from '../../api/server/reflection.js';
 import type { InternalErrorHandler } from '../../api/status.js';
+import { RunEventLoopResponse, WatchNetworkResponse } from '../../gen/peerster/v1alpha/network.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
@@ -18,6 +20,14 @@ import { NetworkRegistry } from './network-registry.js';
 import { createNetworkApi, NETWORK_SERVER_SERVICES } from './network-service.js';
 import { openProcessHeap } from './process-heap.js';
 import type { ProgramPolicy } from './program-messages.js';
+
+/** The heartbeats of the methods that a network server serves. */
+export const NETWORK_HEARTBEATS: Heartbeats = {
+  ...NODE_HEARTBEATS,
+  WatchNetwork: (previous) =>
+    WatchNetworkResponse.encode({ ...WatchNetworkResponse.decode(previous), event: HEARTBEAT }).finish(),
+  RunEventLoop: () => RunEventLoopResponse.encode(RunEventLoopResponse.create({ outcome: HEARTBEAT })).finish(),
+};
 
 interface ServeNetworksOptions extends BindOptions {
   /** Callback for unexpected exceptions in handlers. The client receives the status INTERNAL. */
@@ -77,7 +87,7 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
       await networks.add(network[0], (name, _signal, memory) =>
         Promise.resolve(new HostedNetwork(name, network[1], { memory })),
       );
-    return listen(listening, methods); // Open the port last, so that the first client already finds the network.
+    return listen(listening, methods, NETWORK_HEARTBEATS); // Open the port last, so that the first client already finds the network.
   };
   const server = await open().catch(async (error: unknown) => {
     await end();

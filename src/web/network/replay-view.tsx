@@ -70,8 +70,8 @@ function ReplayProgress({ api, fragment, replay }: ReplayViewProps & { readonly 
     const stop = new AbortController();
     void command.run(async () => {
       const result = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
-      const { missingCount } = await api.networks.explain({ network: result.network });
-      const view = { statusText: describeReplay(result, replay), showsExplanation: missingCount > 0n };
+      const { missingRangeCount } = await api.networks.explain({ network: result.network });
+      const view = { statusText: describeReplay(result, replay), showsExplanation: missingRangeCount > 0n };
       if (!stop.signal.aborted) openNetwork(result.network, view, fragment);
     });
     return () => stop.abort();

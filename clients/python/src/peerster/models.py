@@ -818,14 +818,14 @@ class Explanation:
         converged: True if no rumor is missing or, for private messages and downloads, if all of them have arrived.
         description: Human-readable explanation, with one line per range of missing rumors and per delivery.
         missing: The first 100 ranges of missing rumors.
-        missing_count: Total number of ranges.
+        missing_range_count: Total number of ranges.
         deliveries: The outcomes of the last 20 matching private messages and downloads.
     """
 
     converged: bool
     description: str
     missing: list[MissingRumors]
-    missing_count: int
+    missing_range_count: int
     deliveries: list[Delivery]
 
     def __str__(self) -> str:

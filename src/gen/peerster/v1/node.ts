@@ -1327,6 +1327,14 @@ export interface MessageBatch {
   messages: NodeMessage[];
 }
 
+/**
+ * A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
+ * the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
+ * know.
+ */
+export interface Heartbeat {
+}
+
 /** A heartbeat that WatchRumors sends while the stream is idle. */
 export interface WatchProgress {
   /**
@@ -1498,6 +1506,9 @@ export interface WatchMembersResponse {
     | //
     /** A change to one member. */
     { $case: "change"; value: MemberChange }
+    | //
+    /** Keeps an idle stream open. The other fields repeat the previous response. */
+    { $case: "heartbeat"; value: Heartbeat }
     | undefined;
   /** The node's revision after this response (see `ListMembersResponse.revision`). */
   revision: string;
@@ -1626,6 +1637,9 @@ export interface SearchFilesResponse {
      * for downloads.
      */
     { $case: "ended"; value: SearchEnded }
+    | //
+    /** Keeps an idle stream open. */
+    { $case: "heartbeat"; value: Heartbeat }
     | undefined;
 }
 
@@ -1804,6 +1818,9 @@ export interface DownloadFileResponse {
     | //
     /** The completed file, which is now in the downloads directory. This is always the last response. */
     { $case: "file"; value: NodeFile }
+    | //
+    /** Keeps an idle stream open. */
+    { $case: "heartbeat"; value: Heartbeat }
     | undefined;
 }
 
@@ -1920,6 +1937,9 @@ export interface WatchEventsResponse {
     | //
     /** The number of events that were dropped at this point in the stream because the client was reading too slowly. */
     { $case: "missedEventCount"; value: bigint }
+    | //
+    /** Keeps an idle stream open. */
+    { $case: "heartbeat"; value: Heartbeat }
     | undefined;
 }
 
@@ -5815,6 +5835,58 @@ export const MessageBatch: MessageFns<MessageBatch> = {
   },
 };
 
+function createBaseHeartbeat(): Heartbeat {
+  return {};
+}
+
+export const Heartbeat: MessageFns<Heartbeat> = {
+  encode(_: Heartbeat, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Heartbeat {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHeartbeat();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): Heartbeat {
+    return {};
+  },
+
+  toJSON(_: Heartbeat): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<Heartbeat>): Heartbeat {
+    return Heartbeat.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<Heartbeat>): Heartbeat {
+    const message = createBaseHeartbeat();
+    return message;
+  },
+};
+
 function createBaseWatchProgress(): WatchProgress {
   return { pendingMessage: "", stallDuration: undefined };
 }
@@ -7363,6 +7435,9 @@ export const WatchMembersResponse: MessageFns<WatchMembersResponse> = {
       case "change":
         MemberChange.encode(message.event.value, writer.uint32(18).fork()).join();
         break;
+      case "heartbeat":
+        Heartbeat.encode(message.event.value, writer.uint32(42).fork()).join();
+        break;
     }
     if (message.revision !== "") {
       writer.uint32(26).string(message.revision);
@@ -7402,6 +7477,14 @@ export const WatchMembersResponse: MessageFns<WatchMembersResponse> = {
             message.event = { $case: "change", value: MemberChange.decode(reader, reader.uint32()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.event = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 3: {
             if (tag !== 26) {
               break;
@@ -7436,6 +7519,8 @@ export const WatchMembersResponse: MessageFns<WatchMembersResponse> = {
         ? { $case: "snapshot", value: MemberSnapshot.fromJSON(object.snapshot) }
         : isSet(object.change)
         ? { $case: "change", value: MemberChange.fromJSON(object.change) }
+        : isSet(object.heartbeat)
+        ? { $case: "heartbeat", value: Heartbeat.fromJSON(object.heartbeat) }
         : undefined,
       revision: isSet(object.revision) ? globalThis.String(object.revision) : "",
       virtualTime: isSet(object.virtualTime)
@@ -7452,6 +7537,8 @@ export const WatchMembersResponse: MessageFns<WatchMembersResponse> = {
       obj.snapshot = MemberSnapshot.toJSON(message.event.value);
     } else if (message.event?.$case === "change") {
       obj.change = MemberChange.toJSON(message.event.value);
+    } else if (message.event?.$case === "heartbeat") {
+      obj.heartbeat = Heartbeat.toJSON(message.event.value);
     }
     if (message.revision !== "") {
       obj.revision = message.revision;
@@ -7477,6 +7564,12 @@ export const WatchMembersResponse: MessageFns<WatchMembersResponse> = {
       case "change": {
         if (object.event?.value !== undefined && object.event?.value !== null) {
           message.event = { $case: "change", value: MemberChange.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "heartbeat": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "heartbeat", value: Heartbeat.fromPartial(object.event.value) };
         }
         break;
       }
@@ -8472,6 +8565,9 @@ export const SearchFilesResponse: MessageFns<SearchFilesResponse> = {
       case "ended":
         SearchEnded.encode(message.event.value, writer.uint32(26).fork()).join();
         break;
+      case "heartbeat":
+        Heartbeat.encode(message.event.value, writer.uint32(34).fork()).join();
+        break;
     }
     return writer;
   },
@@ -8513,6 +8609,14 @@ export const SearchFilesResponse: MessageFns<SearchFilesResponse> = {
             message.event = { $case: "ended", value: SearchEnded.decode(reader, reader.uint32()) };
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.event = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8533,6 +8637,8 @@ export const SearchFilesResponse: MessageFns<SearchFilesResponse> = {
         ? { $case: "found", value: SearchMatch.fromJSON(object.found) }
         : isSet(object.ended)
         ? { $case: "ended", value: SearchEnded.fromJSON(object.ended) }
+        : isSet(object.heartbeat)
+        ? { $case: "heartbeat", value: Heartbeat.fromJSON(object.heartbeat) }
         : undefined,
     };
   },
@@ -8545,6 +8651,8 @@ export const SearchFilesResponse: MessageFns<SearchFilesResponse> = {
       obj.found = SearchMatch.toJSON(message.event.value);
     } else if (message.event?.$case === "ended") {
       obj.ended = SearchEnded.toJSON(message.event.value);
+    } else if (message.event?.$case === "heartbeat") {
+      obj.heartbeat = Heartbeat.toJSON(message.event.value);
     }
     return obj;
   },
@@ -8570,6 +8678,12 @@ export const SearchFilesResponse: MessageFns<SearchFilesResponse> = {
       case "ended": {
         if (object.event?.value !== undefined && object.event?.value !== null) {
           message.event = { $case: "ended", value: SearchEnded.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "heartbeat": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "heartbeat", value: Heartbeat.fromPartial(object.event.value) };
         }
         break;
       }
@@ -10066,6 +10180,9 @@ export const DownloadFileResponse: MessageFns<DownloadFileResponse> = {
       case "file":
         NodeFile.encode(message.event.value, writer.uint32(26).fork()).join();
         break;
+      case "heartbeat":
+        Heartbeat.encode(message.event.value, writer.uint32(34).fork()).join();
+        break;
     }
     return writer;
   },
@@ -10107,6 +10224,14 @@ export const DownloadFileResponse: MessageFns<DownloadFileResponse> = {
             message.event = { $case: "file", value: NodeFile.decode(reader, reader.uint32()) };
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.event = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10127,6 +10252,8 @@ export const DownloadFileResponse: MessageFns<DownloadFileResponse> = {
         ? { $case: "progress", value: DownloadProgress.fromJSON(object.progress) }
         : isSet(object.file)
         ? { $case: "file", value: NodeFile.fromJSON(object.file) }
+        : isSet(object.heartbeat)
+        ? { $case: "heartbeat", value: Heartbeat.fromJSON(object.heartbeat) }
         : undefined,
     };
   },
@@ -10139,6 +10266,8 @@ export const DownloadFileResponse: MessageFns<DownloadFileResponse> = {
       obj.progress = DownloadProgress.toJSON(message.event.value);
     } else if (message.event?.$case === "file") {
       obj.file = NodeFile.toJSON(message.event.value);
+    } else if (message.event?.$case === "heartbeat") {
+      obj.heartbeat = Heartbeat.toJSON(message.event.value);
     }
     return obj;
   },
@@ -10164,6 +10293,12 @@ export const DownloadFileResponse: MessageFns<DownloadFileResponse> = {
       case "file": {
         if (object.event?.value !== undefined && object.event?.value !== null) {
           message.event = { $case: "file", value: NodeFile.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "heartbeat": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "heartbeat", value: Heartbeat.fromPartial(object.event.value) };
         }
         break;
       }
@@ -11294,6 +11429,9 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
         }
         writer.uint32(24).uint64(message.payload.value);
         break;
+      case "heartbeat":
+        Heartbeat.encode(message.payload.value, writer.uint32(34).fork()).join();
+        break;
     }
     return writer;
   },
@@ -11335,6 +11473,14 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
             message.payload = { $case: "missedEventCount", value: reader.uint64() as bigint };
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.payload = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11357,6 +11503,8 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
         ? { $case: "missedEventCount", value: BigInt(object.missedEventCount) }
         : isSet(object.missed_event_count)
         ? { $case: "missedEventCount", value: BigInt(object.missed_event_count) }
+        : isSet(object.heartbeat)
+        ? { $case: "heartbeat", value: Heartbeat.fromJSON(object.heartbeat) }
         : undefined,
     };
   },
@@ -11369,6 +11517,8 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
       obj.event = TraceEvent.toJSON(message.payload.value);
     } else if (message.payload?.$case === "missedEventCount") {
       obj.missedEventCount = message.payload.value.toString();
+    } else if (message.payload?.$case === "heartbeat") {
+      obj.heartbeat = Heartbeat.toJSON(message.payload.value);
     }
     return obj;
   },
@@ -11394,6 +11544,12 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
       case "missedEventCount": {
         if (object.payload?.value !== undefined && object.payload?.value !== null) {
           message.payload = { $case: "missedEventCount", value: BigInt(object.payload.value) };
+        }
+        break;
+      }
+      case "heartbeat": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "heartbeat", value: Heartbeat.fromPartial(object.payload.value) };
         }
         break;
       }

@@ -188,7 +188,10 @@ export interface WatchDatagramsRequest {
 
 /** Response message for AttachmentService.WatchDatagrams. */
 export interface WatchDatagramsResponse {
-  /** The next batch of datagram records, in the order in which the datagrams were sent. */
+  /**
+   * The next batch of datagram records, in the order in which the datagrams were sent. An idle stream sends an empty
+   * batch every 10 seconds as a heartbeat.
+   */
   datagrams: SentDatagram[];
 }
 

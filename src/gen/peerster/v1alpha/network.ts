@@ -14,6 +14,7 @@ import {
   EventKind,
   eventKindFromJSON,
   eventKindToJSON,
+  Heartbeat,
   MemberChange,
   MemberChangeReason,
   memberChangeReasonFromJSON,
@@ -1920,6 +1921,9 @@ export interface RunEventLoopResponse {
      * `next` if a node has discarded a message that its application has not received.
      */
     { $case: "error"; value: CallError }
+    | //
+    /** Keeps an idle stream open. This response does not answer a request, and has no other fields. */
+    { $case: "heartbeat"; value: Heartbeat }
     | undefined;
 }
 
@@ -2133,6 +2137,9 @@ export interface WatchNetworkResponse {
     | //
     /** The totals for one interval. Sent only if `aggregate_interval` is set. */
     { $case: "aggregate"; value: NetworkAggregate }
+    | //
+    /** Keeps an idle stream open. The resume token is unchanged. */
+    { $case: "heartbeat"; value: Heartbeat }
     | undefined;
   /** An opaque token for the position after this response. Pass it to WatchNetwork to resume after a disconnect. */
   resumeToken: string;
@@ -2357,7 +2364,7 @@ export interface ExplainResponse {
   /** The first 100 ranges of missing rumors. */
   missing: MissingRumors[];
   /** The total number of ranges of missing rumors, including ranges that are omitted from `missing`. */
-  missingCount: bigint;
+  missingRangeCount: bigint;
   /**
    * The last 20 matching private messages, followed by the last 20 matching downloads with one entry per source. If the
    * request specified no subject, messages and files that have arrived are omitted.
@@ -11794,6 +11801,9 @@ export const RunEventLoopResponse: MessageFns<RunEventLoopResponse> = {
       case "error":
         CallError.encode(message.outcome.value, writer.uint32(58).fork()).join();
         break;
+      case "heartbeat":
+        Heartbeat.encode(message.outcome.value, writer.uint32(66).fork()).join();
+        break;
     }
     return writer;
   },
@@ -11867,6 +11877,14 @@ export const RunEventLoopResponse: MessageFns<RunEventLoopResponse> = {
             message.outcome = { $case: "error", value: CallError.decode(reader, reader.uint32()) };
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.outcome = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11895,6 +11913,8 @@ export const RunEventLoopResponse: MessageFns<RunEventLoopResponse> = {
         ? { $case: "livelock", value: globalThis.String(object.livelock) }
         : isSet(object.error)
         ? { $case: "error", value: CallError.fromJSON(object.error) }
+        : isSet(object.heartbeat)
+        ? { $case: "heartbeat", value: Heartbeat.fromJSON(object.heartbeat) }
         : undefined,
     };
   },
@@ -11917,6 +11937,8 @@ export const RunEventLoopResponse: MessageFns<RunEventLoopResponse> = {
       obj.livelock = message.outcome.value;
     } else if (message.outcome?.$case === "error") {
       obj.error = CallError.toJSON(message.outcome.value);
+    } else if (message.outcome?.$case === "heartbeat") {
+      obj.heartbeat = Heartbeat.toJSON(message.outcome.value);
     }
     return obj;
   },
@@ -11960,6 +11982,12 @@ export const RunEventLoopResponse: MessageFns<RunEventLoopResponse> = {
       case "error": {
         if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
           message.outcome = { $case: "error", value: CallError.fromPartial(object.outcome.value) };
+        }
+        break;
+      }
+      case "heartbeat": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "heartbeat", value: Heartbeat.fromPartial(object.outcome.value) };
         }
         break;
       }
@@ -13472,6 +13500,9 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
       case "aggregate":
         NetworkAggregate.encode(message.event.value, writer.uint32(34).fork()).join();
         break;
+      case "heartbeat":
+        Heartbeat.encode(message.event.value, writer.uint32(50).fork()).join();
+        break;
     }
     if (message.resumeToken !== "") {
       writer.uint32(42).string(message.resumeToken);
@@ -13524,6 +13555,14 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
             message.event = { $case: "aggregate", value: NetworkAggregate.decode(reader, reader.uint32()) };
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.event = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 5: {
             if (tag !== 42) {
               break;
@@ -13556,6 +13595,8 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
         ? { $case: "missedEventCount", value: BigInt(object.missed_event_count) }
         : isSet(object.aggregate)
         ? { $case: "aggregate", value: NetworkAggregate.fromJSON(object.aggregate) }
+        : isSet(object.heartbeat)
+        ? { $case: "heartbeat", value: Heartbeat.fromJSON(object.heartbeat) }
         : undefined,
       resumeToken: isSet(object.resumeToken)
         ? globalThis.String(object.resumeToken)
@@ -13575,6 +13616,8 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
       obj.missedEventCount = message.event.value.toString();
     } else if (message.event?.$case === "aggregate") {
       obj.aggregate = NetworkAggregate.toJSON(message.event.value);
+    } else if (message.event?.$case === "heartbeat") {
+      obj.heartbeat = Heartbeat.toJSON(message.event.value);
     }
     if (message.resumeToken !== "") {
       obj.resumeToken = message.resumeToken;
@@ -13609,6 +13652,12 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
       case "aggregate": {
         if (object.event?.value !== undefined && object.event?.value !== null) {
           message.event = { $case: "aggregate", value: NetworkAggregate.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "heartbeat": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "heartbeat", value: Heartbeat.fromPartial(object.event.value) };
         }
         break;
       }
@@ -15476,7 +15525,7 @@ export const Delivery: MessageFns<Delivery> = {
 };
 
 function createBaseExplainResponse(): ExplainResponse {
-  return { converged: false, description: "", missing: [], missingCount: 0n, deliveries: [] };
+  return { converged: false, description: "", missing: [], missingRangeCount: 0n, deliveries: [] };
 }
 
 export const ExplainResponse: MessageFns<ExplainResponse> = {
@@ -15490,11 +15539,11 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     for (const v of message.missing) {
       MissingRumors.encode(v!, writer.uint32(26).fork()).join();
     }
-    if (message.missingCount !== 0n) {
-      if (BigInt.asUintN(64, message.missingCount) !== message.missingCount) {
-        throw new globalThis.Error("value provided for field message.missingCount of type uint64 too large");
+    if (message.missingRangeCount !== 0n) {
+      if (BigInt.asUintN(64, message.missingRangeCount) !== message.missingRangeCount) {
+        throw new globalThis.Error("value provided for field message.missingRangeCount of type uint64 too large");
       }
-      writer.uint32(32).uint64(message.missingCount);
+      writer.uint32(32).uint64(message.missingRangeCount);
     }
     for (const v of message.deliveries) {
       Delivery.encode(v!, writer.uint32(42).fork()).join();
@@ -15544,7 +15593,7 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
               break;
             }
 
-            message.missingCount = reader.uint64() as bigint;
+            message.missingRangeCount = reader.uint64() as bigint;
             continue;
           }
           case 5: {
@@ -15574,10 +15623,10 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
       missing: globalThis.Array.isArray(object?.missing)
         ? object.missing.map((e: any) => MissingRumors.fromJSON(e))
         : [],
-      missingCount: isSet(object.missingCount)
-        ? BigInt(object.missingCount)
-        : isSet(object.missing_count)
-        ? BigInt(object.missing_count)
+      missingRangeCount: isSet(object.missingRangeCount)
+        ? BigInt(object.missingRangeCount)
+        : isSet(object.missing_range_count)
+        ? BigInt(object.missing_range_count)
         : 0n,
       deliveries: globalThis.Array.isArray(object?.deliveries)
         ? object.deliveries.map((e: any) => Delivery.fromJSON(e))
@@ -15596,8 +15645,8 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     if (message.missing?.length) {
       obj.missing = message.missing.map((e) => MissingRumors.toJSON(e));
     }
-    if (message.missingCount !== 0n) {
-      obj.missingCount = message.missingCount.toString();
+    if (message.missingRangeCount !== 0n) {
+      obj.missingRangeCount = message.missingRangeCount.toString();
     }
     if (message.deliveries?.length) {
       obj.deliveries = message.deliveries.map((e) => Delivery.toJSON(e));
@@ -15613,8 +15662,8 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     message.converged = object.converged ?? false;
     message.description = object.description ?? "";
     message.missing = object.missing?.map((e) => MissingRumors.fromPartial(e)) || [];
-    message.missingCount = (object.missingCount !== undefined && object.missingCount !== null)
-      ? BigInt(object.missingCount)
+    message.missingRangeCount = (object.missingRangeCount !== undefined && object.missingRangeCount !== null)
+      ? BigInt(object.missingRangeCount)
       : 0n;
     message.deliveries = object.deliveries?.map((e) => Delivery.fromPartial(e)) || [];
     return message;
@@ -19387,7 +19436,7 @@ export const NetworkServiceDefinition = {
      * on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
      *
      * Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-     * and the stream stays open.
+     * and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
      *
      * Errors:
      *
@@ -19780,7 +19829,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
    *
    * Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-   * and the stream stays open.
+   * and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
    *
    * Errors:
    *
@@ -20113,7 +20162,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
    *
    * Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-   * and the stream stays open.
+   * and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
    *
    * Errors:
    *

@@ -187,7 +187,7 @@ export abstract class RemoteInstance implements NodeInstance {
         for await (const { event } of this.connection.node.watchMembers({}, { signal })) {
           if (event?.$case === 'snapshot')
             for (const member of event.value.members.map(fromApiMember)) onMember(member, member.reason);
-          else if (event?.value.member !== undefined)
+          else if (event?.$case === 'change' && event.value.member !== undefined)
             onMember(fromApiMember(event.value.member), toReason(event.value.reason));
         }
       } catch {

@@ -225,7 +225,7 @@ export class StreamFeed implements ApplicationFeed {
   private async readMembers(client: NodeServiceClient, onOpen: () => void): Promise<void> {
     try {
       for await (const { event } of client.watchMembers({})) {
-        if (event === undefined) continue;
+        if (event?.$case !== 'snapshot' && event?.$case !== 'change') continue;
         const consumed = this.enqueue([
           event.$case === 'snapshot'
             ? { $case: 'memberSnapshot', value: event.value }

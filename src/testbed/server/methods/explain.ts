@@ -110,7 +110,7 @@ async function explainDownloads(
 function toResponse(deliveries: api.Delivery[], descriptionIfEmpty: string): api.ExplainResponse {
   const description = deliveries.map(descriptionOf).join('\n') || descriptionIfEmpty;
   const converged = deliveries.length > 0 && deliveries.every(hasArrived);
-  return { converged, description, missing: [], missingCount: 0n, deliveries };
+  return { converged, description, missing: [], missingRangeCount: 0n, deliveries };
 }
 
 function findUndeliveredMessages(

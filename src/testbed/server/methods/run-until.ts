@@ -255,7 +255,7 @@ export function explainNetwork(hosted: HostedNetwork, settlement: Settlement): a
     converged: totalAtLiveNodes === 0 && unsettled === undefined,
     description: unsettled === undefined ? rumors : `${rumors}${total === 0 ? ', but ' : '\n'}${unsettled}`,
     missing: messages,
-    missingCount: BigInt(total),
+    missingRangeCount: BigInt(total),
     deliveries: [],
   };
 }
@@ -273,7 +273,7 @@ export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api
       converged: true,
       description: `${name} has rumor ${id} from ${formatOrigin(origin)}`,
       missing: [],
-      missingCount: 0n,
+      missingRangeCount: 0n,
       deliveries: [],
     };
   const isStored = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
@@ -285,7 +285,7 @@ export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api
     converged: false,
     description: isStored ? formatMissing(messages, 1) : noReplica,
     missing: messages,
-    missingCount: 1n,
+    missingRangeCount: 1n,
     deliveries: [],
   };
 }

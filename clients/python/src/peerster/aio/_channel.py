@@ -152,7 +152,14 @@ class Stream(AsyncIterator[Out], Generic[Out]):
             return cls(method(request, metadata=metadata), timeout)
 
     async def __anext__(self) -> Out:
-        return await self.read(Deadline(self._timeout))
+        return await self.read_content(Deadline(self._timeout))
+
+    async def read_content(self, deadline: Deadline) -> Out:
+        """Like ``read``, but skips heartbeats and kinds of response that this client does not know."""
+        while True:
+            response = await self.read(deadline)
+            if _has_content(response):
+                return response
 
     async def first(self) -> Out:
         """Returns the response that confirms the subscription. Closes the stream on failure."""
@@ -182,3 +189,8 @@ class Stream(AsyncIterator[Out], Generic[Out]):
     def close(self) -> None:
         self._closed = True
         self._rpc.cancel()
+
+
+def _has_content(response: Any) -> bool:
+    groups = response.DESCRIPTOR.oneofs
+    return not groups or response.WhichOneof(groups[0].name) not in (None, "heartbeat")

@@ -316,7 +316,7 @@ class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMemb
             raise _virtual_timeout_error(timeout)
 
     async def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> pb.WatchMembersResponse:
-        response = await responses.read(deadline)
+        response = await responses.read_content(deadline)
         self._accept(response)
         return response
 

@@ -153,7 +153,14 @@ class Stream(Iterator[Out], Generic[Out]):
             return cls(method(request, metadata=metadata), timeout)
 
     def __next__(self) -> Out:
-        return self.read(Deadline(self._timeout))
+        return self.read_content(Deadline(self._timeout))
+
+    def read_content(self, deadline: Deadline) -> Out:
+        """Like ``read``, but skips heartbeats and kinds of response that this client does not know."""
+        while True:
+            response = self.read(deadline)
+            if _has_content(response):
+                return response
 
     def first(self) -> Out:
         """Returns the response that confirms the subscription. Closes the stream on failure."""
@@ -183,3 +190,8 @@ class Stream(Iterator[Out], Generic[Out]):
     def close(self) -> None:
         self._closed = True
         self._rpc.cancel()
+
+
+def _has_content(response: Any) -> bool:
+    groups = response.DESCRIPTOR.oneofs
+    return not groups or response.WhichOneof(groups[0].name) not in (None, "heartbeat")

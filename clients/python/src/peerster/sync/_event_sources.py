@@ -44,7 +44,7 @@ class NetworkSource:
         self._stream.write(request)
         self._pending_count += 1
         with translate_errors():
-            while (response := self._stream.read()) is not None:
+            while (response := self._read()) is not None:
                 self._pending_count -= 1
                 if self._pending_count == 0:  # Earlier responses belong to a run that was canceled.
                     return response
@@ -57,7 +57,14 @@ class NetworkSource:
         self._stream.write(None)
         with suppress(PeersterError), translate_errors():  # The network may be gone, and the loop with it.
             if self._pending_count == 0:
-                self._stream.read()  # The server has canceled the handlers' calls when it ends the stream.
+                self._read()  # The server has canceled the handlers' calls when it ends the stream.
+
+    def _read(self) -> npb.RunEventLoopResponse | None:
+        """Returns the next response that is not a heartbeat, or None at the end of the stream."""
+        while True:
+            response = self._stream.read()
+            if response is None or not response.HasField("heartbeat"):
+                return response
 
 
 class NodeSource:

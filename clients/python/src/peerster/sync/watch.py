@@ -317,7 +317,7 @@ class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMemb
             raise _virtual_timeout_error(timeout)
 
     def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> pb.WatchMembersResponse:
-        response = responses.read(deadline)
+        response = responses.read_content(deadline)
         self._accept(response)
         return response
 

@@ -1563,6 +1563,21 @@ class MessageBatch(google.protobuf.message.Message):
 global___MessageBatch = MessageBatch
 
 @typing.final
+class Heartbeat(google.protobuf.message.Message):
+    """A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
+    the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
+    know.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___Heartbeat = Heartbeat
+
+@typing.final
 class WatchProgress(google.protobuf.message.Message):
     """A heartbeat that WatchRumors sends while the stream is idle."""
 
@@ -1960,6 +1975,7 @@ class WatchMembersResponse(google.protobuf.message.Message):
 
     SNAPSHOT_FIELD_NUMBER: builtins.int
     CHANGE_FIELD_NUMBER: builtins.int
+    HEARTBEAT_FIELD_NUMBER: builtins.int
     REVISION_FIELD_NUMBER: builtins.int
     VIRTUAL_TIME_FIELD_NUMBER: builtins.int
     revision: builtins.str
@@ -1976,17 +1992,22 @@ class WatchMembersResponse(google.protobuf.message.Message):
     def change(self) -> global___MemberChange:
         """A change to one member."""
 
+    @property
+    def heartbeat(self) -> global___Heartbeat:
+        """Keeps an idle stream open. The other fields repeat the previous response."""
+
     def __init__(
         self,
         *,
         snapshot: global___MemberSnapshot | None = ...,
         change: global___MemberChange | None = ...,
+        heartbeat: global___Heartbeat | None = ...,
         revision: builtins.str = ...,
         virtual_time: builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["change", b"change", "event", b"event", "snapshot", b"snapshot"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["change", b"change", "event", b"event", "revision", b"revision", "snapshot", b"snapshot", "virtual_time", b"virtual_time"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["snapshot", "change"] | None: ...
+    def HasField(self, field_name: typing.Literal["change", b"change", "event", b"event", "heartbeat", b"heartbeat", "snapshot", b"snapshot"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["change", b"change", "event", b"event", "heartbeat", b"heartbeat", "revision", b"revision", "snapshot", b"snapshot", "virtual_time", b"virtual_time"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["snapshot", "change", "heartbeat"] | None: ...
 
 global___WatchMembersResponse = WatchMembersResponse
 
@@ -2256,6 +2277,7 @@ class SearchFilesResponse(google.protobuf.message.Message):
     STARTED_FIELD_NUMBER: builtins.int
     FOUND_FIELD_NUMBER: builtins.int
     ENDED_FIELD_NUMBER: builtins.int
+    HEARTBEAT_FIELD_NUMBER: builtins.int
     @property
     def started(self) -> global___SearchStarted:
         """Confirms that the search has started. This is always the first response."""
@@ -2270,16 +2292,21 @@ class SearchFilesResponse(google.protobuf.message.Message):
         for downloads.
         """
 
+    @property
+    def heartbeat(self) -> global___Heartbeat:
+        """Keeps an idle stream open."""
+
     def __init__(
         self,
         *,
         started: global___SearchStarted | None = ...,
         found: global___SearchMatch | None = ...,
         ended: global___SearchEnded | None = ...,
+        heartbeat: global___Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "started", b"started"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "started", b"started"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["started", "found", "ended"] | None: ...
+    def HasField(self, field_name: typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "heartbeat", b"heartbeat", "started", b"started"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "heartbeat", b"heartbeat", "started", b"started"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["started", "found", "ended", "heartbeat"] | None: ...
 
 global___SearchFilesResponse = SearchFilesResponse
 
@@ -2668,6 +2695,7 @@ class DownloadFileResponse(google.protobuf.message.Message):
     STARTED_FIELD_NUMBER: builtins.int
     PROGRESS_FIELD_NUMBER: builtins.int
     FILE_FIELD_NUMBER: builtins.int
+    HEARTBEAT_FIELD_NUMBER: builtins.int
     @property
     def started(self) -> global___DownloadStarted:
         """Confirms that the download has started or was already running. This is always the first response."""
@@ -2680,16 +2708,21 @@ class DownloadFileResponse(google.protobuf.message.Message):
     def file(self) -> global___NodeFile:
         """The completed file, which is now in the downloads directory. This is always the last response."""
 
+    @property
+    def heartbeat(self) -> global___Heartbeat:
+        """Keeps an idle stream open."""
+
     def __init__(
         self,
         *,
         started: global___DownloadStarted | None = ...,
         progress: global___DownloadProgress | None = ...,
         file: global___NodeFile | None = ...,
+        heartbeat: global___Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "file", b"file", "progress", b"progress", "started", b"started"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "file", b"file", "progress", b"progress", "started", b"started"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["started", "progress", "file"] | None: ...
+    def HasField(self, field_name: typing.Literal["event", b"event", "file", b"file", "heartbeat", b"heartbeat", "progress", b"progress", "started", b"started"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["event", b"event", "file", b"file", "heartbeat", b"heartbeat", "progress", b"progress", "started", b"started"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["started", "progress", "file", "heartbeat"] | None: ...
 
 global___DownloadFileResponse = DownloadFileResponse
 
@@ -2985,6 +3018,7 @@ class WatchEventsResponse(google.protobuf.message.Message):
     SUBSCRIBED_FIELD_NUMBER: builtins.int
     EVENT_FIELD_NUMBER: builtins.int
     MISSED_EVENT_COUNT_FIELD_NUMBER: builtins.int
+    HEARTBEAT_FIELD_NUMBER: builtins.int
     missed_event_count: builtins.int
     """The number of events that were dropped at this point in the stream because the client was reading too slowly."""
     @property
@@ -2995,16 +3029,21 @@ class WatchEventsResponse(google.protobuf.message.Message):
     def event(self) -> global___TraceEvent:
         """The next event in the node's trace."""
 
+    @property
+    def heartbeat(self) -> global___Heartbeat:
+        """Keeps an idle stream open."""
+
     def __init__(
         self,
         *,
         subscribed: global___Subscribed | None = ...,
         event: global___TraceEvent | None = ...,
         missed_event_count: builtins.int = ...,
+        heartbeat: global___Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["subscribed", "event", "missed_event_count"] | None: ...
+    def HasField(self, field_name: typing.Literal["event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["subscribed", "event", "missed_event_count", "heartbeat"] | None: ...
 
 global___WatchEventsResponse = WatchEventsResponse
 

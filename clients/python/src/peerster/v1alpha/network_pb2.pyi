@@ -2986,6 +2986,7 @@ class RunEventLoopResponse(google.protobuf.message.Message):
     DEADLINE_REACHED_FIELD_NUMBER: builtins.int
     LIVELOCK_FIELD_NUMBER: builtins.int
     ERROR_FIELD_NUMBER: builtins.int
+    HEARTBEAT_FIELD_NUMBER: builtins.int
     deadline_reached: builtins.bool
     """The run has reached its deadline, and the batch is empty."""
     livelock: builtins.str
@@ -3016,6 +3017,10 @@ class RunEventLoopResponse(google.protobuf.message.Message):
         `next` if a node has discarded a message that its application has not received.
         """
 
+    @property
+    def heartbeat(self) -> peerster.v1.node_pb2.Heartbeat:
+        """Keeps an idle stream open. This response does not answer a request, and has no other fields."""
+
     def __init__(
         self,
         *,
@@ -3026,10 +3031,11 @@ class RunEventLoopResponse(google.protobuf.message.Message):
         deadline_reached: builtins.bool = ...,
         livelock: builtins.str = ...,
         error: global___CallError | None = ...,
+        heartbeat: peerster.v1.node_pb2.Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["outcome", b"outcome"]) -> typing.Literal["opened", "result", "deadline_reached", "livelock", "error"] | None: ...
+    def HasField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "heartbeat", b"heartbeat", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "heartbeat", b"heartbeat", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["outcome", b"outcome"]) -> typing.Literal["opened", "result", "deadline_reached", "livelock", "error", "heartbeat"] | None: ...
 
 global___RunEventLoopResponse = RunEventLoopResponse
 
@@ -3458,6 +3464,7 @@ class WatchNetworkResponse(google.protobuf.message.Message):
     BATCH_FIELD_NUMBER: builtins.int
     MISSED_EVENT_COUNT_FIELD_NUMBER: builtins.int
     AGGREGATE_FIELD_NUMBER: builtins.int
+    HEARTBEAT_FIELD_NUMBER: builtins.int
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
     missed_event_count: builtins.int
     """The number of events or aggregates that were skipped because the client was reading too slowly. The stream
@@ -3477,6 +3484,10 @@ class WatchNetworkResponse(google.protobuf.message.Message):
     def aggregate(self) -> global___NetworkAggregate:
         """The totals for one interval. Sent only if `aggregate_interval` is set."""
 
+    @property
+    def heartbeat(self) -> peerster.v1.node_pb2.Heartbeat:
+        """Keeps an idle stream open. The resume token is unchanged."""
+
     def __init__(
         self,
         *,
@@ -3484,11 +3495,12 @@ class WatchNetworkResponse(google.protobuf.message.Message):
         batch: global___NetworkEventBatch | None = ...,
         missed_event_count: builtins.int = ...,
         aggregate: global___NetworkAggregate | None = ...,
+        heartbeat: peerster.v1.node_pb2.Heartbeat | None = ...,
         resume_token: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "missed_event_count", b"missed_event_count", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "missed_event_count", b"missed_event_count", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "missed_event_count", "aggregate"] | None: ...
+    def HasField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "missed_event_count", "aggregate", "heartbeat"] | None: ...
 
 global___WatchNetworkResponse = WatchNetworkResponse
 
@@ -3987,7 +3999,7 @@ class ExplainResponse(google.protobuf.message.Message):
     CONVERGED_FIELD_NUMBER: builtins.int
     DESCRIPTION_FIELD_NUMBER: builtins.int
     MISSING_FIELD_NUMBER: builtins.int
-    MISSING_COUNT_FIELD_NUMBER: builtins.int
+    MISSING_RANGE_COUNT_FIELD_NUMBER: builtins.int
     DELIVERIES_FIELD_NUMBER: builtins.int
     converged: builtins.bool
     """True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
@@ -3995,7 +4007,7 @@ class ExplainResponse(google.protobuf.message.Message):
     """
     description: builtins.str
     """A human-readable explanation of what is missing and why."""
-    missing_count: builtins.int
+    missing_range_count: builtins.int
     """The total number of ranges of missing rumors, including ranges that are omitted from `missing`."""
     @property
     def missing(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___MissingRumors]:
@@ -4013,10 +4025,10 @@ class ExplainResponse(google.protobuf.message.Message):
         converged: builtins.bool = ...,
         description: builtins.str = ...,
         missing: collections.abc.Iterable[global___MissingRumors] | None = ...,
-        missing_count: builtins.int = ...,
+        missing_range_count: builtins.int = ...,
         deliveries: collections.abc.Iterable[global___Delivery] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["converged", b"converged", "deliveries", b"deliveries", "description", b"description", "missing", b"missing", "missing_count", b"missing_count"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["converged", b"converged", "deliveries", b"deliveries", "description", b"description", "missing", b"missing", "missing_range_count", b"missing_range_count"]) -> None: ...
 
 global___ExplainResponse = ExplainResponse
 

@@ -285,7 +285,7 @@ class NetworkServiceStub:
     on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
 
     Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-    and the stream stays open.
+    and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
 
     Errors:
 
@@ -660,7 +660,7 @@ class NetworkServiceAsyncStub:
     on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
 
     Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-    and the stream stays open.
+    and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
 
     Errors:
 
@@ -1077,7 +1077,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         on the emulated engine. docs/design/event-loop.md specifies the order of events and the duties of a client.
 
         Every request except `interrupt` gets exactly one response. A request that fails reports its error in the response,
-        and the stream stays open.
+        and the stream stays open. The server also sends `heartbeat` responses, which the client must skip.
 
         Errors:
 
