@@ -163,7 +163,7 @@ abstract class MeteredCall extends CallAccount {
    * @param add Returns the charged size of the body after a chunk of the given size.
    */
   protected meterBody(body: Readable, add = (bytes: number) => this.receivedBytes + bytes): void {
-    // The first request of a connection can have data before it is announced.
+    // The first request of a connection can already have buffered data when the server emits the request.
     if (body.readableLength > 0) this.setReceived(add(body.readableLength));
     const push = body.push.bind(body);
     body.push = (chunk: Buffer | null) => {
@@ -211,7 +211,7 @@ abstract class MeteredCall extends CallAccount {
     this.receivedBytes = bytes;
     if (this.isStreamed && bytes > 0) this.incompleteSince = Math.min(this.incompleteSince, performance.now());
     const total = this.headerBytes + bytes;
-    // The libraries enforce the other limit.
+    // The gRPC library and the gateway enforce `requestBytes` themselves.
     if (this.sizeLimit === 'publicRequestBytes' && total > LIMITS.publicRequestBytes) this.refuseSize();
     else this.resize('requests', this.copies * total);
   }

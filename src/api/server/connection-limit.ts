@@ -4,7 +4,8 @@
 // server keeps accepting connections at the limit and fails their calls with RESOURCE_EXHAUSTED, because a client
 // cannot distinguish a closed connection from a server that is not running. To bound the number of file descriptors,
 // only a fixed number of spare connections may be open. Beyond that number, the connection that has been idle the
-// longest is closed, so a client that leaks connections cannot lock out other clients.
+// longest is closed, so a client that leaks connections cannot lock out other clients. If many connections have never
+// been busy, the oldest of them is closed instead.
 //
 // A call is anonymous if it needs no credentials, like a health check or a page, or is refused for lack of them. Such a
 // call never makes its connection busy. It has a short deadline, and all anonymous calls share one fixed limit.
