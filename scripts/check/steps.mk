@@ -115,7 +115,7 @@ RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ test/testbed/serv
 	$(patsubst %,test/e2e/%.test.ts,anonymous-callers closed-pipe code-cache node-client node-process output stack-traces workers)
 
 $(NODE_STEPS): test-node-%: dev-build
-	$(call use-node,$*) && $(VITEST) --tags-filter='not slow' $(RUNTIME_TESTS)
+	$(call use-node,$*) && $(VITEST) $(RUNTIME_TESTS)
 
 # Delays and reorders the API responses that the web UI receives.
 test-web-delayed: dev-build

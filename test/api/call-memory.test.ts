@@ -118,10 +118,12 @@ test('a stream with an incomplete request gives way once it stalls', async () =>
   expect((await client.listMessages({})).messages).toHaveLength(100);
 });
 
-test('a connection survives the cancellation of 2,000 calls at once', async () => {
+test('a connection survives a burst of canceled calls', async () => {
   const { budget, open } = await start();
   budget.limitBytes = LIMITS.callBytes;
-  const streams = Array.from({ length: 2_000 }, () => open('ListPeers'));
+  // Node.js 20 has a fixed limit of 1,000.
+  const length = process.version.startsWith('v20.') ? 900 : 2_000;
+  const streams = Array.from({ length }, () => open('ListPeers'));
   await expect.poll(() => budget.accounts.size).toBe(streams.length);
   for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL);
   await expect.poll(() => budget.accounts.size).toBe(0);

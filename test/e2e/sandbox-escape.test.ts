@@ -93,7 +93,7 @@ describe('sandbox isolation', requires('sandbox'), () => {
       await prepareSandbox(directory);
       const sandbox = sandboxOf(directory);
       const [command = '', ...args] = isolatedCommand(
-        commandInSandbox([process.execPath, '-e', asks], directory, sandbox, {}),
+        commandInSandbox([process.execPath, '-e', asks], directory, { ...sandbox, readable: [process.execPath] }, {}),
       );
       expect(spawnSync(command, args, { env: environmentInSandbox(sandbox), encoding: 'utf8' }).stdout).toBe(
         'submission 10.0.0.1\n',

@@ -234,7 +234,7 @@ export const MUTANTS = [
   {
     name: 'revoked-token-keeps-stream-open',
     file: 'src/api/access/access-control.ts',
-    find: 'if (scope !== undefined) this.trackCall(call);',
+    find: 'if (scope !== undefined) this.trackCall(call, scope);',
     replace: '',
     testFile: 'test/api/access/access.test.ts',
   },

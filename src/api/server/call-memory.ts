@@ -246,18 +246,28 @@ class GrpcCall extends MeteredCall {
   /** Inflates a message and charges its new size. Throws a gRPC status if the message is invalid or the call has ended. */
   inflate(compressed: Buffer): Buffer {
     const otherBytes = this.receivedBytes - compressed.length;
-    const maxOutputLength = Math.min(LIMITS[this.sizeLimit], MAX_INFLATION_FACTOR * compressed.length);
-    if (maxOutputLength > MAX_UNCHARGED_INFLATION_BYTES) this.setReceived(otherBytes + maxOutputLength);
+    const maxBytes = Math.min(LIMITS[this.sizeLimit], MAX_INFLATION_FACTOR * compressed.length);
+    let message = this.tryInflate(compressed, Math.min(maxBytes, MAX_UNCHARGED_INFLATION_BYTES));
+    if (message === undefined) {
+      this.setReceived(otherBytes + maxBytes);
+      message = this.tryInflate(compressed, maxBytes);
+    }
+    if (message === undefined) this.refuseSize();
+    else this.setReceived(otherBytes + message.length);
+    if (message === undefined || !this.isOpen) throw inflationError();
+    return message;
+  }
+
+  /** Returns undefined if the message has more than `maxOutputLength` bytes, or if the call has ended. */
+  private tryInflate(compressed: Buffer, maxOutputLength: number): Buffer | undefined {
+    if (!this.isOpen) return undefined;
     try {
       // The copy releases the rest of the chunk that zlib has allocated.
-      const message =
-        this.isOpen && compressed.length > 0 ? Buffer.from(unzipSync(compressed, { maxOutputLength })) : compressed;
-      this.setReceived(otherBytes + message.length);
-      if (this.isOpen) return message;
+      return compressed.length === 0 ? compressed : Buffer.from(unzipSync(compressed, { maxOutputLength }));
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') this.refuseSize();
+      if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') return undefined;
+      throw inflationError();
     }
-    throw Object.assign(new Error(), { code: status.INTERNAL, details: 'cannot decompress the request' });
   }
 
   override close(): void {
@@ -293,6 +303,11 @@ class GrpcCall extends MeteredCall {
       });
     this.stream.write = meteredWrite as typeof write;
   }
+}
+
+/** Returns an error that the gRPC library sends as the status of the call, unless the call has already ended. */
+function inflationError(): Error {
+  return Object.assign(new Error(), { code: status.INTERNAL, details: 'cannot decompress the request' });
 }
 
 class HttpCall extends MeteredCall {

@@ -53,8 +53,9 @@ export function raiseReceiveWindows(listener: Server): void {
 }
 
 /**
- * Lets a client cancel all calls of a connection at once. Node.js 22 and later end a connection after a burst of 1,000
- * cancellations, as a defense against Rapid Reset (CVE-2023-44487). The gRPC library does not pass on these options.
+ * Lets a client cancel all calls of a connection at once. By default, Node.js ends a connection after a burst of 1,000
+ * cancellations, as a defense against Rapid Reset (CVE-2023-44487). The gRPC library does not pass on these options,
+ * and Node.js 20 ignores them.
  */
 export function raiseResetLimit(listener: Server): void {
   const key = Object.getOwnPropertySymbols(listener).find(({ description }) => description === 'options');
