@@ -1,12 +1,12 @@
 // Tests that callers without credentials can neither lock clients out of a protected node nor exhaust its memory.
 
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { Status } from 'nice-grpc';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { isPublic } from '../../src/api/access/method-scopes.js';
 import { API_REGISTRY } from '../../src/api/registry.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
@@ -88,4 +88,27 @@ test('the public methods refuse a large request, whether or not it is compressed
       expect(await once(call(session, path, body), 'response')).toContainEqual(
         expect.objectContaining({ 'grpc-status': String(Status.RESOURCE_EXHAUSTED) }),
       );
+});
+
+test('a public method charges each of many empty messages against its size limit', async () => {
+  const stream = call((await start()).openSession(), '/grpc.health.v1.Health/Check', Buffer.alloc(5_000));
+  const [headers] = await once(stream, 'response');
+  expect(headers['grpc-status']).toBe(String(Status.RESOURCE_EXHAUSTED));
+});
+
+// Only Linux lists the file descriptors of another process.
+test.runIf(existsSync('/proc/self/fd'))('the connection limit closes sockets left half-open after GOAWAY', async () => {
+  const { node } = await start();
+  const countFiles = (): number => readdirSync(`/proc/${node.child.pid}/fd`).length;
+  const before = countFiles();
+  const port = Number(node.info.uiAddress.split(':')[1]);
+  const [settings, goAway] = ['000000040000000000', '0000080700000000000000000000000000'];
+  for (let made = 0; made < LIMITS.spareConnections + 50; made++) {
+    const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+    socket.write(settings + goAway, 'hex');
+    await once(socket.resume(), 'end');
+  }
+  await expect.poll(countFiles).toBeLessThan(before + LIMITS.spareConnections + 10);
 });

@@ -35,6 +35,8 @@ const MEMORY_FRACTION = 1 / 4;
 const MAX_UNSENT_BYTES = 8_192;
 /** Size of the prefix of each gRPC message, in bytes. */
 const PREFIX_BYTES = 5;
+/** Charge for the objects in which the gRPC library queues one request message, in bytes. */
+const MESSAGE_OVERHEAD_BYTES = 256;
 /** Maximum factor by which DEFLATE data grows when it is inflated. */
 const MAX_INFLATION_FACTOR = 1_032;
 /** Size up to which a message is inflated before it is charged, in bytes. */
@@ -120,6 +122,8 @@ abstract class MeteredCall extends CallAccount {
   private headerBytes = 0;
   /** Size of the buffered part of the request body. */
   protected receivedBytes = 0;
+  /** Charge for each buffered request message in addition to its size, in bytes. */
+  protected messageOverhead = 0;
   private isStreamed = false;
   /** Number of forms in which a message is in memory at the same time, for example encoded and decoded. */
   protected abstract readonly copies: number;
@@ -160,15 +164,15 @@ abstract class MeteredCall extends CallAccount {
   /**
    * Charges incoming data as it arrives, even while `body` is paused. Discards the data of a call that has ended.
    *
-   * @param add Returns the charged size of the body after a chunk of the given size.
+   * @param add Returns the charged size of the body after a chunk has arrived.
    */
-  protected meterBody(body: Readable, add = (bytes: number) => this.receivedBytes + bytes): void {
+  protected meterBody(body: Readable, add = (chunk: Buffer) => this.receivedBytes + chunk.length): void {
     // The first request of a connection can already have buffered data when the server emits the request.
-    if (body.readableLength > 0) this.setReceived(add(body.readableLength));
+    for (const chunk of Reflect.get(body, 'readableBuffer') as Iterable<Buffer>) this.setReceived(add(chunk));
     const push = body.push.bind(body);
     body.push = (chunk: Buffer | null) => {
       if (chunk === null) return push(chunk);
-      this.setReceived(add(chunk.length));
+      this.setReceived(add(chunk));
       return !this.isOpen || push(chunk);
     };
   }
@@ -197,7 +201,7 @@ abstract class MeteredCall extends CallAccount {
     this.setReceived(this.receivedBytes);
     return mapStream(requests, (request) => {
       this.incompleteSince = Number.POSITIVE_INFINITY;
-      this.setReceived(Math.max(0, this.receivedBytes - request.length - PREFIX_BYTES));
+      this.setReceived(Math.max(0, this.receivedBytes - request.length - PREFIX_BYTES - this.messageOverhead));
       return request;
     });
   }
@@ -222,6 +226,31 @@ abstract class MeteredCall extends CallAccount {
   }
 }
 
+/** Finds the message boundaries in a gRPC request body without buffering the body. */
+class MessageCounter {
+  private prefixOffset = 0;
+  /** Number of bytes of the current message that have not arrived. Incomplete while `prefixOffset` is positive. */
+  private remainingBytes = 0;
+
+  /** Returns the number of messages whose prefix ends in the next chunk of the body. */
+  count(chunk: Buffer): number {
+    let messages = 0;
+    for (let offset = 0; offset < chunk.length; ) {
+      if (this.prefixOffset === 0 && this.remainingBytes > 0) {
+        const skipped = Math.min(this.remainingBytes, chunk.length - offset);
+        this.remainingBytes -= skipped;
+        offset += skipped;
+        continue;
+      }
+      const byte = chunk.readUInt8(offset++);
+      if (this.prefixOffset > 0) this.remainingBytes = 256 * this.remainingBytes + byte;
+      this.prefixOffset = (this.prefixOffset + 1) % PREFIX_BYTES;
+      if (this.prefixOffset === 0) messages++;
+    }
+    return messages;
+  }
+}
+
 class GrpcCall extends MeteredCall {
   protected readonly copies = 2;
   private readonly waiter = new Waiter();
@@ -237,7 +266,13 @@ class GrpcCall extends MeteredCall {
   admit(headers: IncomingHttpHeaders): boolean {
     if (!this.openWith(headers)) return false;
     this.stream.once('close', () => this.close());
-    this.meterBody(this.stream);
+    // Writers are exempt because a publisher may fill its whole receive window with tiny messages.
+    if (this.profile.isReadOnly || this.profile.callClass === 'probe') this.messageOverhead = MESSAGE_OVERHEAD_BYTES;
+    const counter = new MessageCounter();
+    this.meterBody(
+      this.stream,
+      (chunk) => this.receivedBytes + chunk.length + this.messageOverhead * counter.count(chunk),
+    );
     this.meterWrites();
     if (/gzip|deflate/.test(String(headers['grpc-encoding']))) compressedCalls.set(this.stream, this);
     return this.isOpen;
@@ -333,8 +368,8 @@ class HttpCall extends MeteredCall {
     this.response.once('close', close);
     // Until the library has inflated a request, the request counts with the largest size that it could have.
     const isCompressed = ENCODING_HEADERS.some((name) => (request.headers[name] ?? 'identity') !== 'identity');
-    const addInflated = (bytes: number): number =>
-      Math.min(this.receivedBytes + MAX_INFLATION_FACTOR * bytes, LIMITS.requestBytes);
+    const addInflated = (chunk: Buffer): number =>
+      Math.min(this.receivedBytes + MAX_INFLATION_FACTOR * chunk.length, LIMITS.requestBytes);
     // A file upload is not buffered, because TCP slows the client down.
     if (request.method !== 'PUT') this.meterBody(request, isCompressed ? addInflated : undefined);
     return true;

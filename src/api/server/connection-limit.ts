@@ -57,6 +57,8 @@ export class ConnectionLimit {
   private readonly idle = new Set<Connection>();
   /** The idle connections that have never been busy, oldest first. */
   private readonly unused = new Set<Connection>();
+  /** The socket of each HTTP/2 session. `session.socket` is a proxy that cannot be destroyed. */
+  private readonly sockets = new WeakMap<Connection, Socket>();
   private anonymousCount = 0;
 
   constructor(private readonly options: ConnectionLimitOptions) {}
@@ -67,7 +69,13 @@ export class ConnectionLimit {
    * @param streamingPaths Paths of the methods that have a streaming response.
    */
   watchGrpc(listener: TcpServer, streamingPaths: ReadonlySet<string> = new Set()): void {
-    (listener as Http2Server).on('session', (session) => this.add(session));
+    // Node.js emits `session` from within its own `connection` listener.
+    let accepted: Socket;
+    listener.prependListener('connection', (socket: Socket) => (accepted = socket));
+    (listener as Http2Server).on('session', (session) => {
+      this.sockets.set(session, accepted);
+      this.add(session);
+    });
     interceptStreams(listener, (stream, { ':path': path = '' }) => {
       if (isPublic(path)) return this.admitAnonymous(stream);
       if (stream.session === undefined) return true;
@@ -111,8 +119,7 @@ export class ConnectionLimit {
     // Unused connections go first, unless they are so few that they may belong to clients that are just connecting.
     const [idlest] = this.unused.size > 1 + spare / 2 ? this.unused : this.idle;
     if (this.open.size <= max + spare || idlest === undefined) return;
-    this.remove(idlest);
-    idlest.destroy();
+    this.evict(idlest);
     limits?.record(name);
   }
 
@@ -122,6 +129,13 @@ export class ConnectionLimit {
     this.open.delete(connection);
     this.idle.delete(connection);
     this.unused.delete(connection);
+  }
+
+  private evict(connection: Connection): void {
+    this.remove(connection);
+    connection.destroy();
+    // After a GOAWAY from the client, a destroyed session keeps its socket open for as long as the client does.
+    setImmediate(() => this.sockets.get(connection)?.destroy());
   }
 
   /** Counts an anonymous call until it emits `close`. Returns false if the limit has ended the call. */
@@ -141,10 +155,10 @@ export class ConnectionLimit {
       b[1].anonymous.size > a[1].anonymous.size ? b : a,
     );
     // A proxy may carry authorized calls on the same connection.
-    for (const each of calls > 0 ? anonymous : [connection]) each.destroy();
+    if (calls > 0) for (const each of anonymous) each.destroy();
     this.anonymousCount -= anonymous.size;
     anonymous.clear();
-    if (calls === 0) this.remove(connection);
+    if (calls === 0) this.evict(connection);
     this.options.limits?.record('anonymousCalls');
   }
 
