@@ -28,8 +28,9 @@ async function start() {
   const sessions = [0, 1, 2].map(() => connect(`http://${server.address}`, { settings: { initialWindowSize: 0 } }));
   const session = sessions[0] as ClientHttp2Session;
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
-  onTestFinished(() => {
+  onTestFinished(async () => {
     now.mockRestore();
+    await new Promise(setImmediate); // See `resetSoon`.
     for (const each of sessions) each.destroy();
   });
   const open = (method: string, on = session): ClientHttp2Stream =>

@@ -17,7 +17,7 @@ import { limitError, type PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { isPublic } from '../access/method-scopes.js';
-import { endCall, interceptStreams } from './grpc-streams.js';
+import { endCall, interceptStreams, resetSoon } from './grpc-streams.js';
 import { rejectRequest } from './http-handler.js';
 
 type Connection = Socket | Http2Session;
@@ -133,9 +133,8 @@ export class ConnectionLimit {
 
   private evict(connection: Connection): void {
     this.remove(connection);
-    connection.destroy();
-    // After a GOAWAY from the client, a destroyed session keeps its socket open for as long as the client does.
-    setImmediate(() => this.sockets.get(connection)?.destroy());
+    // A destroyed session can keep its socket open, whereas a session always ends with its socket.
+    (this.sockets.get(connection) ?? connection).destroy();
   }
 
   /** Counts an anonymous call until it emits `close`. Returns false if the limit has ended the call. */
@@ -155,7 +154,7 @@ export class ConnectionLimit {
       b[1].anonymous.size > a[1].anonymous.size ? b : a,
     );
     // A proxy may carry authorized calls on the same connection.
-    if (calls > 0) for (const each of anonymous) each.destroy();
+    if (calls > 0) for (const each of anonymous) resetSoon(() => each.destroy());
     this.anonymousCount -= anonymous.size;
     anonymous.clear();
     if (calls === 0) this.evict(connection);

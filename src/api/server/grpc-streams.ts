@@ -78,6 +78,14 @@ export const registerCall: ServerInterceptor = (_method, call) => {
   return call as ServerInterceptingCall;
 };
 
+/**
+ * Runs code that resets streams after the current input has been parsed. On Node.js 20, resets from within the parser can
+ * free the stream that it is working on, which corrupts the heap.
+ */
+export function resetSoon(reset: () => void): void {
+  setImmediate(reset);
+}
+
 /** Time after its status at which a call is reset if the client is still sending, in milliseconds. */
 const RESET_DELAY_MS = 100;
 
@@ -89,8 +97,10 @@ export function endCall(stream: ServerHttp2Stream, cause: PeersterError): void {
   stream.on('error', () => {}); // The client may have disconnected, and the library may still write to the stream.
   if (stream.destroyed || stream.closed) return;
   if (stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-  // An immediate reset would make some versions of Node.js discard the status.
-  if (!stream.headersSent) setTimeout(() => stream.state.remoteClose || stream.close(), RESET_DELAY_MS).unref();
+  // An immediate reset would make some versions of Node.js discard the status. After NO_ERROR, a Node.js client
+  // would wait forever for its pending writes.
+  if (!stream.headersSent)
+    setTimeout(() => stream.state.remoteClose || stream.close(constants.NGHTTP2_CANCEL), RESET_DELAY_MS).unref();
   const { error, details } = toStatus(cause);
   const metadata = new Metadata();
   metadata.set(STATUS_DETAILS_KEY, Buffer.from(details));

@@ -1,9 +1,10 @@
 // Adds TLS and access control to a gRPC port. Unauthorized calls are rejected at the HTTP/2 layer, before the gRPC
 // library receives them.
 import { X509Certificate } from 'node:crypto';
-import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { AccessControl } from '../access/access-control.js';
 import { type AccessScope, limitScope, SCOPE_METADATA_KEY } from '../access/scope.js';
 import { TokenFile } from '../access/token-file.js';
@@ -72,14 +73,24 @@ function protectPort(options: SharedPortOptions, control: AccessControl): Shared
   return new SharedPort(options);
 }
 
+/** Maximum number of concurrent calls on a connection until one is authorized. RFC 9113 recommends at least 100. */
+const MAX_CALLS_BEFORE_AUTHORIZATION = 100;
+
 /**
  * Wraps the stream listeners of a gRPC server so that they receive only authorized calls, with the caller's scope in
  * the headers. Other calls are rejected before their request body is read.
  */
 function protectGrpc(listener: Server, access: AccessControl, connections: ConnectionLimit): void {
+  const authorized = new WeakSet<Http2Session>();
+  (listener as Http2Server).updateSettings({ maxConcurrentStreams: MAX_CALLS_BEFORE_AUTHORIZATION });
   interceptStreams(listener, (stream, headers) => {
     try {
       headers[SCOPE_METADATA_KEY] = limitScope(authorizeStream(stream, headers, access), headers[SCOPE_METADATA_KEY]);
+      const { session } = stream;
+      if (headers[SCOPE_METADATA_KEY] !== undefined && session !== undefined && !authorized.has(session)) {
+        authorized.add(session);
+        session.settings({ maxConcurrentStreams: LIMITS.callsPerConnection });
+      }
       return true;
     } catch (error) {
       if (connections.admitAnonymous(stream)) endCall(stream, error as PeersterError);
