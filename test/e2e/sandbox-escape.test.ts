@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdtempSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -90,11 +90,11 @@ describe('sandbox isolation', requires('sandbox'), () => {
       const directory = mkdtempSync(join(root, 'asks-'));
       const asks = `const socket = require('dgram').createSocket('udp4');
       socket.connect(80, '8.8.8.8', () => socket.close(console.log(require('os').userInfo().username, socket.address().address)));`;
+      // Node.js may be installed in a directory that the sandbox hides.
+      copyFileSync(process.execPath, join(directory, 'node'));
       await prepareSandbox(directory);
       const sandbox = sandboxOf(directory);
-      const [command = '', ...args] = isolatedCommand(
-        commandInSandbox([process.execPath, '-e', asks], directory, { ...sandbox, readable: [process.execPath] }, {}),
-      );
+      const [command = '', ...args] = isolatedCommand(commandInSandbox(['./node', '-e', asks], directory, sandbox, {}));
       expect(spawnSync(command, args, { env: environmentInSandbox(sandbox), encoding: 'utf8' }).stdout).toBe(
         'submission 10.0.0.1\n',
       );
