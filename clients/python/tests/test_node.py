@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import threading
 from pathlib import Path
 
 import grpc
@@ -153,3 +154,11 @@ def test_send_rejects_an_empty_destination(alice: Node) -> None:
         alice.send("secret", destination="")
     with pytest.raises(TypeError, match="invalid node"):
         alice.send("secret", destination=[])  # type: ignore[arg-type]
+
+
+@pytest.mark.slow
+def test_close_returns_if_grpc_waits_for_an_interrupted_call(monkeypatch: pytest.MonkeyPatch) -> None:
+    node, released = Node("127.0.0.1:1"), threading.Event()
+    monkeypatch.setattr(node._channel, "close", released.wait)
+    node.close()
+    released.set()

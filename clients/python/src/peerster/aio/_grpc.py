@@ -45,6 +45,10 @@ NodeStub: TypeAlias = "NodeServiceAsyncStub"
 NetworkStub: TypeAlias = "NetworkServiceAsyncStub"
 
 
+async def close_channel(channel: Channel) -> None:
+    await channel.close()
+
+
 def open_channel(address: str, credentials: Credentials) -> Channel:
     if credentials.channel is None:
         return grpc.aio.insecure_channel(address, options=OPTIONS)

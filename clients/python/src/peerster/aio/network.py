@@ -27,7 +27,7 @@ from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
-from peerster.aio._grpc import Channel, call_if_sync, open_channel, run_blocking
+from peerster.aio._grpc import Channel, call_if_sync, close_channel, open_channel, run_blocking
 from peerster.aio._start import start_program
 from peerster.aio.events import EventStream
 from peerster.aio.node import Node
@@ -228,7 +228,7 @@ class Network:
     async def close(self) -> None:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
         self._closed = True
-        await self._channel.close()
+        await close_channel(self._channel)
         if self._release is not None:
             await run_blocking(self._release)
 

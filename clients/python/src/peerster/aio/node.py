@@ -28,7 +28,16 @@ from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
 from peerster._resume import ResumeState, page_entries
 from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages, upload
-from peerster.aio._grpc import Channel, call_if_sync, network_stub, node_stub, open_channel, run_blocking, sleep
+from peerster.aio._grpc import (
+    Channel,
+    call_if_sync,
+    close_channel,
+    network_stub,
+    node_stub,
+    open_channel,
+    run_blocking,
+    sleep,
+)
 from peerster.aio._start import start_program, wait_until_ready
 from peerster.aio.download import Download
 from peerster.aio.events import EventStream
@@ -220,7 +229,7 @@ class Node:
         if not self._owns_channel:
             return
         self._closed = True
-        await self._channel.close()
+        await close_channel(self._channel)
         if self.process is not None:
             await run_blocking(self.process.stop)
 

@@ -45,6 +45,20 @@ def open_channel(address: str, credentials: Credentials) -> Channel:
     return grpc.secure_channel(address, credentials.channel, options=TLS_OPTIONS)
 
 
+_CLOSE_TIMEOUT_SECONDS = 2
+
+
+def close_channel(channel: Channel) -> None:
+    """Closes a channel. If Ctrl-C has interrupted the start of a call, gRPC waits forever for that call to end."""
+    closer = threading.Thread(target=channel.close, name="peerster-close", daemon=True)
+    try:
+        closer.start()
+    except RuntimeError:  # Python 3.12 starts no threads from an exit handler.
+        channel.close()
+    else:
+        closer.join(_CLOSE_TIMEOUT_SECONDS)
+
+
 def run_blocking(function: Callable[[], Out]) -> Out:
     """Calls a blocking function. The asyncio client calls it on a worker thread."""
     return function()

@@ -28,7 +28,7 @@ from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
-from peerster.sync._grpc import Channel, call_if_sync, open_channel, run_blocking
+from peerster.sync._grpc import Channel, call_if_sync, close_channel, open_channel, run_blocking
 from peerster.sync._start import start_program
 from peerster.sync.events import EventStream
 from peerster.sync.node import Node
@@ -229,7 +229,7 @@ class Network:
     def close(self) -> None:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
         self._closed = True
-        self._channel.close()
+        close_channel(self._channel)
         if self._release is not None:
             run_blocking(self._release)
 

@@ -29,7 +29,16 @@ from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
 from peerster._resume import ResumeState, page_entries
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages, upload
-from peerster.sync._grpc import Channel, call_if_sync, network_stub, node_stub, open_channel, run_blocking, sleep
+from peerster.sync._grpc import (
+    Channel,
+    call_if_sync,
+    close_channel,
+    network_stub,
+    node_stub,
+    open_channel,
+    run_blocking,
+    sleep,
+)
 from peerster.sync._start import start_program, wait_until_ready
 from peerster.sync.download import Download
 from peerster.sync.events import EventStream
@@ -221,7 +230,7 @@ class Node:
         if not self._owns_channel:
             return
         self._closed = True
-        self._channel.close()
+        close_channel(self._channel)
         if self.process is not None:
             run_blocking(self.process.stop)
 
