@@ -42,7 +42,9 @@ export class SegmentAges {
     const timeOf = ({ lastAt, end }: StoredSegment): number => {
       const ms = corrections.find(([position]) => end <= position)?.[1] ?? 0;
       // The clock may have been behind in the previous run, so a plausible timestamp is never moved back.
-      return lastAt <= wall ? lastAt + Math.max(0, ms) : lastAt + ms;
+      if (lastAt <= wall) return lastAt + Math.max(0, ms);
+      // For the same reason, a future timestamp counts as the present if its correction is further from the wall clock.
+      return wall - (lastAt + ms) > lastAt - wall ? wall : lastAt + ms;
     };
     const used = segments.filter(({ count }) => count > 0);
     const latest = used.reduce((max, segment) => Math.max(max, timeOf(segment)), wall);

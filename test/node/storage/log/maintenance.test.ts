@@ -12,6 +12,7 @@ import { message, openLog, range } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
 const AGE_LIMIT = { age: 80_000 };
+const TODAY = 1.8e12;
 
 /** A log that is maintained once per virtual second. */
 class MaintainedLog {
@@ -109,7 +110,7 @@ describe('a size limit that is added later', () => {
 });
 
 describe.each([40, -40])('an age limit with a clock that is %i days off', (days) => {
-  const [TODAY, errorMs] = [1.8e12, days * 86_400_000];
+  const errorMs = days * 86_400_000;
 
   test.each(['keeps running', 'restarts'])('deletes messages on time if the clock is set and the node %s', (action) => {
     let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY + errorMs);
@@ -181,13 +182,30 @@ test.each(Object.entries(INTERFERENCES))('a log fails if %s', async (_, interfer
 });
 
 test('an age limit deletes messages on time after one run with a clock that was never set', () => {
-  const today = 1.8e12;
-  let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, today);
+  let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY);
   log.append(3);
-  const areKept = [0, today + 30_000, today + 90_000].map((now) => {
+  const areKept = [0, TODAY + 30_000, TODAY + 90_000].map((now) => {
     log = new MaintainedLog(log.disk.afterKill(), AGE_LIMIT, now);
     log.wait(2);
     return listSegments(log.disk).includes(1);
   });
   expect(areKept).toEqual([true, true, false]);
+});
+
+test.each([
+  ['an hour ahead', 0],
+  ['an hour ahead and then a year ahead', 365 * 86_400_000],
+])('an age limit keeps messages from a clock that was %s after a run with an unset clock', (_, stepMs) => {
+  let log = new MaintainedLog(new TestLogDisk(), AGE_LIMIT, TODAY + 3_600_000);
+  log.append(3);
+  log.wait(1);
+  log.now += stepMs;
+  log.wait(1);
+  log.append(3);
+  const areKept = [0, TODAY + 30_000, TODAY + 60_000, TODAY + 120_000].map((now) => {
+    log = new MaintainedLog(log.disk.afterKill(), AGE_LIMIT, now);
+    log.wait(2);
+    return listSegments(log.disk).includes(1);
+  });
+  expect(areKept).toEqual([true, true, true, false]);
 });
