@@ -59,10 +59,10 @@ func TestNodeLoopSkipsHeartbeats(t *testing.T) {
 	}
 }
 
-func TestNetworkLoopSkipsHeartbeats(t *testing.T) {
+func TestNetworkLoopSkipsHeartbeatsAndUnknownResponses(t *testing.T) {
 	heartbeat := &loopResponse{Outcome: &npb.RunEventLoopResponse_Heartbeat{Heartbeat: &pb.Heartbeat{}}}
-	reply := &loopResponse{}
-	source := networkSource{stream: &scriptedStream[loopResponse]{responses: []*loopResponse{heartbeat, reply}}}
+	unknown, reply := &loopResponse{}, &loopResponse{State: &npb.NetworkState{}}
+	source := networkSource{stream: &scriptedStream[loopResponse]{responses: []*loopResponse{heartbeat, unknown, reply}}}
 	if response, err := source.exchange(t.Context(), &loopRequest{}); response != reply {
 		t.Errorf("exchange returned %v, %v, want the reply", response, err)
 	}

@@ -56,10 +56,11 @@ func (s *networkSource) exchange(ctx context.Context, request *loopRequest) (_ *
 	return s.receive()
 }
 
-// receive returns the next response that is not a heartbeat.
+// receive returns the next reply. It skips heartbeats and unknown kinds of response, which have no state. The outcome
+// does not identify a reply, because some replies have none.
 func (s *networkSource) receive() (*loopResponse, error) {
 	for {
-		if response, err := s.stream.Recv(); response.GetHeartbeat() == nil {
+		if response, err := s.stream.Recv(); err != nil || response.GetState() != nil {
 			return response, err
 		}
 	}

@@ -55,10 +55,10 @@ test.each([
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test('the event loop of the TypeScript client does not take a heartbeat for a reply', async () => {
-  const reply = { outcome: undefined };
+test('the event loop of the TypeScript client skips heartbeats and unknown kinds of response', async () => {
+  const reply = { state: {}, outcome: undefined };
   async function* runEventLoop() {
-    yield* [{ outcome: HEARTBEAT }, reply];
+    yield* [{ outcome: HEARTBEAT }, { outcome: undefined }, reply];
   }
   expect(await new NetworkSource({ runEventLoop } as never).exchange(RunEventLoopRequest.create())).toBe(reply);
 });

@@ -33,7 +33,8 @@ def test_heartbeats_do_not_restart_a_timeout() -> None:
         next(Stream(responses, 0.05))
 
 
-def test_event_loop_does_not_take_a_heartbeat_for_a_reply() -> None:
-    network, reply = Mock(), npb.RunEventLoopResponse(deadline_reached=True)
-    network.rpc.RunEventLoop.return_value = [npb.RunEventLoopResponse(heartbeat=pb.Heartbeat()), reply]
+def test_event_loop_skips_heartbeats_and_unknown_responses() -> None:
+    network, reply = Mock(), npb.RunEventLoopResponse(state=npb.NetworkState())
+    heartbeat, unknown = npb.RunEventLoopResponse(heartbeat=pb.Heartbeat()), npb.RunEventLoopResponse()
+    network.rpc.RunEventLoop.return_value = [heartbeat, unknown, reply]
     assert NetworkSource(network).exchange(npb.RunEventLoopRequest()) == reply

@@ -51,11 +51,14 @@ export class NetworkSource {
     await this.read().catch(() => {}); // The network may be gone, and the loop with it.
   }
 
-  /** Returns the next response that is not a heartbeat, or undefined at the end of the stream. */
+  /**
+   * Returns the next reply, or undefined at the end of the stream. Skips heartbeats and unknown kinds of response, which
+   * have no state. The outcome does not identify a reply, because some replies have none.
+   */
   private async read(): Promise<api.RunEventLoopResponse | undefined> {
     for (;;) {
       const { value } = await this.responses.next();
-      if (value?.outcome?.$case !== 'heartbeat') return value;
+      if (value === undefined || value.state !== undefined) return value;
     }
   }
 }

@@ -60,10 +60,14 @@ class NetworkSource:
                 self._read()  # The server has canceled the handlers' calls when it ends the stream.
 
     def _read(self) -> npb.RunEventLoopResponse | None:
-        """Returns the next response that is not a heartbeat, or None at the end of the stream."""
+        """Returns the next reply, or None at the end of the stream.
+
+        Skips heartbeats and unknown kinds of response, which have no state. The outcome does not identify a reply,
+        because some replies have none.
+        """
         while True:
             response = self._stream.read()
-            if response is None or not response.HasField("heartbeat"):
+            if response is None or response.HasField("state"):
                 return response
 
 
