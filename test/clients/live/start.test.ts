@@ -1,13 +1,25 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
 import { ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
+import { requires } from '../../support/requires.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
 let directory: string;
 directoryForEachTest((path) => void (directory = path));
+
+/** Calls a network server with a bearer token, and returns the HTTP status. */
+async function callServer(address: string, token = ''): Promise<number> {
+  const response = await fetch(`http://${address}/peerster.v1alpha.NetworkService/ListNetworks`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+    body: '{}',
+  });
+  return response.status;
+}
 
 test('startNode defaults to the tree strategy and resolves paths in flags against the working directory', async () => {
   const flags = ['--set=coin=0.3', '--shared=test/clients/live'];
@@ -45,16 +57,29 @@ test('startNetwork protects a server that allows programs with a token that only
   );
   const external = { directory, node: 'sh node.sh', programInterface: ProgramInterface.PROGRAM_INTERFACE_STDIO };
   await using network = await startNetwork({ topology: 'line', nodes: 2, external });
-  const { address, tokenFile = '' } = await network.program.ready();
-  const call = (token = '') =>
-    fetch(`http://${address as string}/peerster.v1alpha.NetworkService/ListNetworks`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
-      body: '{}',
-    });
-  expect([(await call()).status, (await call(network.token)).status]).toEqual([401, 200]);
+  const { address = '', tokenFile = '' } = await network.program.ready();
+  expect([await callServer(address), await callServer(address, network.token)]).toEqual([401, 200]);
   expect(statSync(dirname(tokenFile)).mode & 0o077).toBe(0);
   expect(readFileSync(join(directory, 'env'), 'utf8')).not.toContain(network.token);
   await network.close();
   expect(existsSync(tokenFile)).toBe(false);
+});
+
+test('startNetwork protects a server that allows only custom strategies with a token', async () => {
+  await using network = await startNetwork({ topology: 'line', nodes: 2, strategy: 'examples/strategies/flood.ts' });
+  const { address = '' } = await network.program.ready();
+  expect([await callServer(address), await callServer(address, network.token)]).toEqual([401, 200]);
+});
+
+test("a program can read the server's token only outside the sandbox", requires('sandbox'), async () => {
+  writeFileSync(join(directory, 'node.sh'), `while read event; do echo '{"done":true}'; done\n`);
+  const external = {
+    directory,
+    build: [`if grep -qs . '${tmpdir()}'/peerster-token-*/token; then exit 42; fi`],
+    node: 'sh node.sh',
+    programInterface: ProgramInterface.PROGRAM_INTERFACE_STDIO,
+  };
+  await expect(startNetwork({ topology: 'line', nodes: 2, external })).rejects.toThrow('status 42');
+  await using network = await startNetwork({ topology: 'line', nodes: 2, external: { ...external, sandboxed: true } });
+  expect(network.token).toBeDefined();
 });
