@@ -38,7 +38,8 @@ verify-oldest-languages: venv
 ## ARGS: [MAJOR_VERSION]...
 verify-node-versions:
 	@for major in $(or $(ARGS),$(OTHER_NODE_MAJORS)); do \
-		($(call use-node,$$major) && $(MAKE) run ARGS=--once && $(MAKE) test-all ARGS= OTHER_NODE_MAJORS=) \
+		($(call use-node,$$major) && $(TEST_ENV) $(MAKE) run ARGS=--once \
+			&& $(MAKE) test-all ARGS= OTHER_NODE_MAJORS=) \
 			|| failed="$$failed $$major"; \
 	done; [ -z "$$failed" ] || { echo "FAIL  Node.js$$failed"; exit 1; }
 
