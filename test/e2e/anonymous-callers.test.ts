@@ -80,6 +80,14 @@ test('an authorized client connects, publishes and watches while anonymous calle
   expect(peakKib / 1_024).toBeLessThan(MEMORY_LIMIT_MIB);
 });
 
+test('the web port closes a connection with an unknown expectation instead of queuing responses', async () => {
+  const { node } = await start();
+  const socket = connect(Number(new URL(node.info.webUrl as string).port), '127.0.0.1').on('error', () => {});
+  socket.end('GET / HTTP/1.1\r\nhost: localhost\r\nexpect: x\r\n\r\n');
+  await new Promise((resolve) => socket.resume().once('close', resolve));
+  expect(socket.bytesRead).toBe(0);
+});
+
 test('the public methods refuse a large request, whether or not it is compressed', async () => {
   const session = (await start()).openSession();
   expect(PUBLIC_PATHS).not.toEqual([]);

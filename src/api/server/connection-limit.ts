@@ -97,6 +97,8 @@ export class ConnectionLimit {
   watchHttp(server: Server, isAnonymous: (request: IncomingMessage) => boolean): void {
     const accept = server.listeners('request') as RequestListener[];
     server.on('connection', (socket: Socket) => this.add(socket));
+    // Node.js would respond to an unknown expectation itself, and queue any number of such responses.
+    server.on('checkExpectation', (request: IncomingMessage) => request.socket.destroy());
     server.removeAllListeners('request').on('request', (request, response) => {
       if (isAnonymous(request)) {
         if (!this.beginAnonymous(request.socket, response)) return;
