@@ -196,7 +196,7 @@ def server_flags(
         flags.append("--allow-programs")
     if _is_custom_strategy(request.strategy):
         flags.append("--allow-strategies")
-    if tls is not None:
+    if tls:
         flags += ["--tls", os.path.abspath(tls)]
     if attach is not None:
         flags += ["--attach", os.path.abspath(attach)]
