@@ -10,6 +10,7 @@ test.each([
   ['local', 'join: n1'],
   ['processes', 'join: n1'],
   ['local', 'topology: complete\nmembership: true'],
+  ['processes', 'topology: ring\nmembership: true'],
 ] as const)(
   'the %s engine detects a crash, a departure and a cut-off node with %j',
   async (kind, shape) => {

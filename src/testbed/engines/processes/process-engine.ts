@@ -137,9 +137,11 @@ export function buildNodeFlags(
 function buildMembershipFlags({ name, membership, addressOf }: NodeInit): readonly string[] {
   if (membership === undefined) return ['--membership=false'];
   const tags = Object.entries(membership.tags).map(([key, value]) => `--tag=${key}=${value}`);
+  const address = addressOf(name);
+  // In a fixed topology, a node has no proxy address for itself.
+  if (address === undefined) return ['--membership', ...tags];
   const seeds = [...membership.seeds, ...(membership.isSeed ? [name] : [])];
-  if (seeds.length === 0) return ['--membership', ...tags];
-  return [`--join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `--advertise=${addressOf(name)}`, ...tags];
+  return [`--join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `--advertise=${address}`, ...tags];
 }
 
 /** Maximum time for a node to leave its cluster and exit after its drain, in milliseconds. */
