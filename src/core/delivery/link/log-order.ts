@@ -3,7 +3,12 @@
 // Sending history origin by origin would read each page of the log once per origin, and a neighbor with a small log
 // would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a
 // slice, each origin's rumors stay together, because runs are cheaper to acknowledge and to store.
+//
+// A new message can be delivered only after the earlier rumors of its origin. If these rumors are few, they overtake the
+// history of other origins. Each of them may cost a page read, so all origins of a link share one budget.
 
+import { lowerBound } from '../../collections.js';
+import type { IdRange } from '../../protocol/packet.js';
 import type { Origin } from '../../rumors/origin.js';
 import type { RumorStore } from '../../rumors/rumor-store.js';
 
@@ -14,6 +19,8 @@ export class LogOrder {
   private readonly historyEnd: number;
   /** Moving average of the size of the sent rumors, in bytes. */
   private rumorBytes = INITIAL_RUMOR_BYTES;
+  /** Remaining budget for history that overtakes other origins, in rumors. */
+  private overtakingBudget = OVERTAKING_BUDGET_IDS;
 
   constructor(private readonly rumors: RumorStore) {
     this.historyEnd = rumors.log.next;
@@ -23,6 +30,21 @@ export class LogOrder {
   positionOf(origin: Origin, id: number): number {
     const position = origin.positionFrom(id);
     return position < this.historyEnd ? position : -1;
+  }
+
+  /** Returns whether a range that starts in the history reaches a new message soon enough to overtake other origins. */
+  mayOvertake(origin: Origin, from: number, to: number): boolean {
+    // An origin may take only half of the budget, so that the rest remains for origins with less history.
+    const maxIds = Math.max(MAX_SHORT_RANGE_IDS, Math.floor(this.overtakingBudget / 2));
+    const position = origin.positionFrom(Math.min(to - 1, from + maxIds));
+    return position >= this.historyEnd && Number.isFinite(position);
+  }
+
+  /** Charges the history of a range to the budget, and returns its IDs. The caller must check `mayOvertake` first. */
+  overtake(origin: Origin, from: number, to: number): IdRange {
+    const firstNewId = lowerBound(from, to, (id) => this.positionOf(origin, id) >= 0);
+    this.overtakingBudget -= firstNewId - from;
+    return { from, to: firstNewId };
   }
 
   isDue(position: number): boolean {
@@ -67,6 +89,9 @@ export class LogOrder {
   }
 }
 
+/** Maximum number of rumors that may overtake other origins even if the budget is exhausted. */
+export const MAX_SHORT_RANGE_IDS = 32;
+const OVERTAKING_BUDGET_IDS = 2_048;
 const INITIAL_RUMOR_BYTES = 1_000;
 const SAMPLE_WEIGHT = 1 / 16;
 const MAX_SLICE_BYTES = 1_048_576;

@@ -10,7 +10,7 @@ import { type Origin } from '../../rumors/origin.js';
 import { type NodeComponents } from '../components.js';
 import { Cursor, type SendCause } from './cursor.js';
 import { rumorSize } from './link.js';
-import { LogOrder } from './log-order.js';
+import { LogOrder, MAX_SHORT_RANGE_IDS } from './log-order.js';
 
 /** Maximum number of origins that wait for a cursor. Further origins are added after the neighbor's next Status. */
 const MAX_WAITING_ORIGINS = 4_096;
@@ -25,7 +25,7 @@ const ASSUMED_RUMOR_BYTES = 200;
 /** The rumors that wait to be sent to one neighbor. */
 export class RumorQueue {
   readonly cursors = new Map<Origin, Cursor>();
-  /** The cursors that may send new rumors, in the order of their turns. */
+  /** The cursors that may send new rumors or the history that precedes them, in the order of their turns. */
   readonly fresh = new Set<Cursor>();
   /** The cursors that may send rumors of the current slice of the log. */
   readonly history = new Set<Cursor>();
@@ -54,6 +54,9 @@ export class RumorQueue {
       this.waiting.set(origin, { from, to, position: this.order.positionOf(origin, from) });
       this.hasChanged = true;
     }
+    const range = this.waiting.get(origin);
+    if (range !== undefined && range.position >= 0 && this.order.mayOvertake(origin, range.from, range.to))
+      this.open(origin, from);
   }
 
   private extend(cursor: Cursor, from: number, to: number, cause: SendCause): void {
@@ -104,14 +107,37 @@ export class RumorQueue {
 
   /** Updates a cursor's position and its place in the queue. */
   refresh(cursor: Cursor): void {
-    const { origin, lost, next, isHistory } = cursor;
-    cursor.position = isHistory && cursor.hasUnsent ? this.order.positionOf(origin, lost[0]?.from ?? next) : -1;
-    this.hasChanged ||= isHistory;
+    this.classify(cursor);
+    this.hasChanged ||= cursor.isHistory;
     this.reportDueAt = Math.min(this.reportDueAt, cursor.reportDueAt);
     if (!this.maySend(cursor)) return this.suspend(cursor);
     this.mustRewind ||= this.order.hasPassed(cursor.position);
-    (isHistory ? this.fresh : this.history).delete(cursor);
-    (isHistory ? this.history : this.fresh).add(cursor);
+    (cursor.isBackground ? this.fresh : this.history).delete(cursor);
+    (cursor.isBackground ? this.history : this.fresh).add(cursor);
+  }
+
+  /** Decides whether a cursor waits for its position in the log, and whether it yields to new rumors. */
+  private classify(cursor: Cursor): void {
+    const { order } = this;
+    const { origin, lost, next, end } = cursor;
+    cursor.position = -1;
+    cursor.isBackground = cursor.isHistory;
+    if (!cursor.isHistory || !cursor.hasUnsent) return;
+    const firstId = lost[0]?.from ?? next;
+    const position = order.positionOf(origin, firstId);
+    let firstNewId = firstId;
+    if (position >= 0) {
+      if (cursor.overtaking === undefined || firstId < cursor.overtaking.from) {
+        if (!order.mayOvertake(origin, firstId, end)) {
+          cursor.position = position;
+          return;
+        }
+        cursor.overtaking = order.overtake(origin, firstId, end);
+      }
+      firstNewId = cursor.overtaking.to;
+    }
+    // A long range of new rumors is a bulk transfer, for example history that this node is still receiving itself.
+    cursor.isBackground = end - firstNewId > MAX_SHORT_RANGE_IDS;
   }
 
   /** Takes away a cursor's turn. After the next `refresh`, the other cursors go first. */
@@ -152,7 +178,8 @@ export class RumorQueue {
     if (!this.hasChanged || !(this.history.size === 0 || this.mustRewind || mayAdmit)) return;
     this.advanceOrder();
     this.admitWaiting(window);
-    for (const cursor of this.cursors.values()) if (cursor.isHistory && this.maySend(cursor)) this.history.add(cursor);
+    for (const cursor of this.cursors.values())
+      if (cursor.isBackground && this.maySend(cursor)) this.history.add(cursor);
     this.hasChanged = this.mustRewind = false;
     this.sentBytes = 0;
   }
@@ -181,24 +208,29 @@ export class RumorQueue {
   /**
    * Opens cursors in log order until they have enough rumors to fill the window. Further cursors would only share the
    * same bandwidth, and each would have to renew its grant. Long origins that are due need no room, because several
-   * neighbors would each read their whole log if they divided interleaved origins among them.
+   * neighbors would each read their whole log if they divided interleaved origins among them. Ranges of new
+   * rumors have their own room, because long origins can occupy the room of the history until the transfer ends.
    */
   private admitWaiting(window: number): void {
     if (this.waiting.size === 0) return;
     const { cursors, order } = this;
     let room = ADMITTED_WINDOWS * window;
+    let freshRoom = room;
     let laterBytes = 0;
     for (const cursor of cursors.values())
       if (cursor.isDone) this.remove(cursor.origin);
+      else if (cursor.pauses === 0 && !cursor.isBackground) freshRoom -= this.estimateShare(cursor, window);
       else if (cursor.pauses === 0 && order.isDue(cursor.position)) room -= this.estimateShare(cursor, window);
       else if (cursor.pauses === 0) laterBytes += this.estimateShare(cursor, window);
     const next = [...this.waiting].filter(([, { position }]) => order.isDueSoon(position));
     for (const [origin, { from, to, position }] of next.sort(([, a], [, b]) => a.position - b.position)) {
       const isDue = order.isDue(position);
-      const hasRoom = room > (isDue ? 0 : laterBytes);
+      const isFresh = position < 0 && to - from <= MAX_SHORT_RANGE_IDS;
+      const hasRoom = isFresh ? freshRoom > 0 : room > (isDue ? 0 : laterBytes);
       if (cursors.size >= MAX_CURSORS || !(hasRoom || (isDue && to - from >= MIN_LONG_HISTORY_IDS))) continue;
-      const cursor = this.open(origin, from);
-      room -= this.estimateShare(cursor, window);
+      const share = this.estimateShare(this.open(origin, from), window);
+      if (isFresh) freshRoom -= share;
+      else room -= share;
     }
   }
 

@@ -143,7 +143,7 @@ export class RumorSequence {
       else if (cursor.lost.length === 0 && Number.isFinite(flight?.sentAt(id))) cursor.advance();
       else this.transmit(cursor, rumor);
     }
-    if (cursor.isHistory ? !isLoading : cursor.runBytes >= MAX_RUN_BYTES) queue.suspend(cursor);
+    if (cursor.isBackground ? !isLoading : cursor.runBytes >= MAX_RUN_BYTES) queue.suspend(cursor);
     queue.refresh(cursor);
     return !isLoading;
   }
