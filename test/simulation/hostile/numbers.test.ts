@@ -8,6 +8,7 @@ import {
   privateMessage,
   routeRumor,
   rumor,
+  STANDARD_CAPABILITIES,
   searchRequest,
   simple,
   treeStatus,
@@ -92,4 +93,45 @@ test('an origin with 5,000 rumors does not starve another origin while a course 
     next = Math.max(next, ...sent.map((each) => each.rumor.id + 1));
   }
   expect(node.now).toBeLessThan(15_000);
+});
+
+/**
+ * Lets a Peerster peer catch up with 5,000 rumors from one origin and then with the rumors from Ann, until the peer has
+ * all of Ann's rumors. Returns the elapsed time and the number of rumors that the peer has received from the long origin.
+ */
+function catchUpWithAnn(hasNewMessage: boolean): { elapsedMs: number; received: number } {
+  const node = new NodeHarness({ peers: [a, c], settings: { extensions: true } });
+  for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
+  node
+    .receive(a, rumor('Ann', 1, 'x'))
+    .wait(10_000)
+    .clear();
+  const start = node.now;
+  const nextIds = new Map<string, number>();
+  const nextIdOf = (origin: string): number => nextIds.get(origin) ?? 1;
+  for (; node.now < start + 10_000 && nextIdOf('Ann') <= (hasNewMessage ? 2 : 1); node.wait(10)) {
+    if (hasNewMessage && nextIdOf('many') > 100) node.receive(a, rumor('Ann', 2, 'x'));
+    node.receive(c, {
+      ...vector('many', nextIdOf('many'), 'Ann', nextIdOf('Ann')),
+      capabilities: STANDARD_CAPABILITIES,
+    });
+    for (const { packet } of node.takeSent().filter(({ to }) => to === c))
+      if (packet.kind === 'rumor' && packet.id === nextIdOf(packet.origin)) nextIds.set(packet.origin, packet.id + 1);
+      else if (packet.kind === 'checkpoint') {
+        const entries = packet.entries.map(({ origin, ranges }) => {
+          const nextId = nextIdOf(origin);
+          return { origin, nextId, ranges: ranges.filter(({ to }) => to > nextId), isRefused: false };
+        });
+        node.receive(c, { kind: 'checkpointReport', number: packet.number, entries });
+      }
+  }
+  return { elapsedMs: node.now - start, received: nextIdOf('many') - 1 };
+}
+
+test('an origin with 5,000 rumors does not starve another origin while a Peerster peer catches up', () => {
+  expect(catchUpWithAnn(false).elapsedMs).toBeLessThan(5_000);
+});
+
+test('an origin with 5,000 rumors does not delay a new message from another origin while a Peerster peer catches up', () => {
+  expect(catchUpWithAnn(true).received).toBeLessThan(1_000);
 });
