@@ -68,6 +68,15 @@ const STORAGE_FEATURES = {
   'sync interval': 0.2,
 } as const;
 
+/**
+ * The probability of each feature that varies the delay (see delays.ts), and the name of its random stream. With these
+ * names, the regression seeds that are older than the features draw neither feature, so their runs stay the same.
+ */
+const DELAY_FEATURES = {
+  jitter: [0.25, 'jitter 42'],
+  'delay steps': [0.25, 'delay steps 1766'],
+} as const;
+
 /** The probability that the nodes run without a cluster name, and the features whose probability then differs. */
 const DEFAULT_MODE = {
   probability: 0.3,
@@ -76,8 +85,19 @@ const DEFAULT_MODE = {
 /** The random stream that chooses the mode. With this name, the regression seeds of clusters draw a cluster. */
 const MODE_STREAM = 'mode 166';
 
-export type Feature = 'default mode' | keyof typeof FEATURES | keyof typeof LOADS | keyof typeof STORAGE_FEATURES;
-export const FEATURE_NAMES = keysOf({ 'default mode': DEFAULT_MODE, ...FEATURES, ...LOADS, ...STORAGE_FEATURES });
+export type Feature =
+  | 'default mode'
+  | keyof typeof FEATURES
+  | keyof typeof LOADS
+  | keyof typeof STORAGE_FEATURES
+  | keyof typeof DELAY_FEATURES;
+export const FEATURE_NAMES = keysOf({
+  'default mode': DEFAULT_MODE,
+  ...FEATURES,
+  ...LOADS,
+  ...STORAGE_FEATURES,
+  ...DELAY_FEATURES,
+});
 
 /** The `originExpiry` setting of the runs in which origins expire. */
 const SHORT_EXPIRY_MS = 30_000;
@@ -106,9 +126,15 @@ export class Features {
   readonly strategy: NamedStrategy;
   /** The faults that apply to all links for the whole run. */
   readonly linkFaults: readonly Fault[];
+  /** Maximum delay that the delay fault in `linkFaults` adds to a datagram, in milliseconds. */
+  readonly maxBaseDelayMs: number;
 
   constructor(private readonly random: Random) {
     if (random.fork(MODE_STREAM).chance(DEFAULT_MODE.probability)) this.drawn.add('default mode');
+    for (const name of keysOf(DELAY_FEATURES)) {
+      const [probability, stream] = DELAY_FEATURES[name];
+      if (random.fork(stream).chance(probability)) this.drawn.add(name);
+    }
     const overrides: Partial<Record<Feature, number>> = this.has('default mode') ? DEFAULT_MODE.features : {};
     for (const name of keysOf(FEATURES)) {
       const [probability, required]: readonly [number, Feature?] = FEATURES[name];
@@ -124,7 +150,9 @@ export class Features {
       ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
     });
     this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : 'tree'];
-    this.linkFaults = this.drawLinkFaults();
+    const min = drawFrom(random, [1, 5, 50]);
+    const max = (this.maxBaseDelayMs = this.has('reordering') ? min + 1 + random.below(40) : min);
+    this.linkFaults = [{ kind: 'delay', distribution: 'uniform', min, max }, ...this.drawOtherLinkFaults()];
   }
 
   has(feature: Feature): boolean {
@@ -190,12 +218,9 @@ export class Features {
     return random.below(this.has('large messages') && random.chance(0.3) ? 8_000 : 200);
   }
 
-  private drawLinkFaults(): readonly Fault[] {
+  private drawOtherLinkFaults(): readonly Fault[] {
     const { random } = this;
-    const min = drawFrom(random, [1, 5, 50]);
-    const faults: Fault[] = [
-      { kind: 'delay', distribution: 'uniform', min, max: this.has('reordering') ? min + 1 + random.below(40) : min },
-    ];
+    const faults: Fault[] = [];
     if (this.has('small MTU')) faults.push({ kind: 'mtu', bytes: drawFrom(random, [1_280, 1_500]) });
     if (this.has('packet loss')) faults.push({ kind: 'loss', probability: drawFrom(random, [0.02, 0.05, 0.1]) });
     if (this.has('duplication')) faults.push({ kind: 'duplication', probability: 0.1 });

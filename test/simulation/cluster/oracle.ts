@@ -23,6 +23,7 @@ import type { VisibleEntry } from '../../../src/node/log-reader.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
 import { textOf } from '../../support/messages.js';
+import type { Delays } from './delays.js';
 import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
 import { IdReuse } from './id-reuse.js';
 import { LogClient } from './log-client.js';
@@ -35,7 +36,7 @@ import type { RetentionChecker } from './retention.js';
 const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
 /** Time for which a stopping node may rely on a confirmation from a neighbor, in milliseconds. */
 const CONFIRMATION_MS = 1_000;
-/** Maximum time for which an outdated Status can be in transit on an idle link, in milliseconds. */
+/** Maximum time for which an outdated Status can be in transit on an idle link with only the base delay, in milliseconds. */
 const MAX_TRANSIT_MS = 100;
 /** Time within which a node that reuses IDs must catch up with a reachable neighbor, in milliseconds. */
 const MAX_RECOVERY_MS = 20_000;
@@ -109,6 +110,7 @@ export class Oracle {
     private readonly features: Features,
     private readonly reachability: Reachability,
     private readonly retention: RetentionChecker,
+    private readonly delays: Delays,
     private readonly report: Report,
   ) {}
 
@@ -186,10 +188,13 @@ export class Oracle {
             ({ message, gap, at }) =>
               (message ?? gap)?.origin === `n${node}` &&
               (message?.id ?? gap?.lastId ?? 0) >= id &&
-              at < since - MAX_TRANSIT_MS,
+              at < since - MAX_TRANSIT_MS - this.delays.maxAddedMs,
           ),
         );
-    const isTimely = hasResponse || !DELAYING_FEATURES.some((feature) => this.features.has(feature));
+    const mayRespondLate =
+      DELAYING_FEATURES.some((feature) => this.features.has(feature)) ||
+      this.delays.maxRoundTripMs >= this.features.settings.idRecoveryTimeout;
+    const isTimely = hasResponse || !mayRespondLate;
     if (isTimely && listWitnesses(startedAt).length >= Math.max(1, [...network.neighbors(node)].length))
       report.fail('ID recovery', `n${node} reused its ID ${id}, which all of its neighbors had received`);
     // On a slow link, fetching the earlier messages can take any amount of time.

@@ -17,6 +17,7 @@ import type { NodeState } from '../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
 import { linksBetween } from '../../support/graphs.js';
+import { Delays } from './delays.js';
 import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine } from './features.js';
 import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
@@ -55,6 +56,7 @@ class Swarm {
   private readonly features: Features;
   private readonly machines: Machine[] = [];
   private readonly faults: ActiveFaults;
+  private readonly delays: Delays;
   private readonly network: EmulatedEngine;
   private readonly reachability: Reachability;
   private readonly retention: RetentionChecker;
@@ -82,6 +84,7 @@ class Swarm {
       nodes.map(({ name }) => name),
       features.linkFaults.map((fault) => ({ on: { links: 'all' }, fault })),
     );
+    this.delays = new Delays(new Random(seed).fork('delays'), features, this.faults, this.report);
     const topology = features.has('self-organization')
       ? undefined
       : drawFrom(random, ['line', 'ring', 'star', 'complete']);
@@ -101,11 +104,12 @@ class Swarm {
     });
     this.reachability = new Reachability(this.network, features);
     this.retention = new RetentionChecker(this.network, this.machines, this.report);
-    this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.report);
+    this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.delays, this.report);
     this.workloads = new Workloads(this.network, random.fork('workloads'), this.reachability, this.oracle, this.report);
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
+    if (features.has('jitter')) this.delays.startJitter(this.network.names);
     for (const node of nodes.keys()) this.onCreated(node);
   }
 
@@ -155,6 +159,7 @@ class Swarm {
       [(node) => this.fillDisk(node), 1, 'full disks'],
       [(node) => this.takeDown(node), 2, 'long downtime'],
       [() => this.stepClock(), 2, 'clock steps'],
+      [(node) => this.stepDelay(node), 3, 'delay steps'],
     ];
     return actions
       .filter(([, , feature]) => feature === undefined || this.features.has(feature))
@@ -418,6 +423,11 @@ class Swarm {
     this.report.note('clock step', `the clock of n${node} steps by ${formatTime(ms)}`);
     this.machineOf(node).clockOffsetMs += ms;
     this.retention.onClockStep(node, ms);
+  }
+
+  private async stepDelay(node: number): Promise<void> {
+    await this.maybePublish(node);
+    this.delays.step(this.network.names);
   }
 
   private async join(neighbor: number): Promise<void> {
