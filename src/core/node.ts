@@ -471,7 +471,10 @@ export class Node {
   }
 
   /** What the node has learned about each peer. */
-  get peers(): Pick<Peers, 'dialect' | 'find' | 'hasCapability' | 'isLinked' | 'isUnvalidated' | 'isValidated'> {
+  get peers(): Pick<
+    Peers,
+    'dialect' | 'find' | 'hasCapability' | 'isLinked' | 'onHeard' | 'isUnvalidated' | 'isValidated'
+  > {
     return this.parts.peers;
   }
 

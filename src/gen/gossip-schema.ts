@@ -246,6 +246,7 @@ export const GOSSIP_SCHEMA = {
     1: ['number', 'uint53'],
     2: ['entries', 'CheckpointEntry'],
     3: ['packets', 'IdRange'],
+    4: ['probe_timeout', 'uint32'],
     8: ['progress', 'ProgressMessage'],
   },
   ProgressMessage: {

@@ -273,6 +273,7 @@ const checkpointFormat = (kind: Checkpoint['kind']): MessageFormat<Checkpoint> =
       number: uint53(1),
       entries: repeated(message(2, CHECKPOINT_ENTRY)),
       packets: optional(repeated(message(3, ID_RANGE))),
+      probeTimeout: optional(uint32(4)),
       progress: optional(message(8, PROGRESS)),
     },
   );

@@ -114,9 +114,10 @@ describe('holding packets', () => {
   test('a node reports a private message that it gives up on, and then stays silent', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
-    // The second of the three attempts finds the first copy still in the care of the link.
-    expect(node.wait(15_000).takePackets('private')).toHaveLength(2);
-    expect(node.takeEvents('route-repair').at(-1)?.step).toBe('undelivered');
+    // The later attempts find the first copy still in the care of the link.
+    expect(node.wait(30_000).takePackets('private')).toHaveLength(1);
+    expect(node.takeEvents('route-repair').map(({ step }) => step)).not.toContain('undelivered');
+    expect(node.wait(10_000).takeEvents('route-repair')).toMatchObject([{ step: 'undelivered' }]);
     expect(node.wait(60_000).takeSent()).toEqual([]);
   });
 });

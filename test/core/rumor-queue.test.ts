@@ -22,7 +22,10 @@ function openQueue(counts: Record<string, number>) {
   const originOf = (name: string) => rumors.find(name) as Origin;
   for (let id = 1; id <= Math.max(...Object.values(counts)); id++)
     for (const [name, count] of Object.entries(counts)) if (id <= count) append(name);
-  const queue = new RumorQueue({ rumors, context, settings: DEFAULT_SETTINGS } as unknown as NodeComponents);
+  const queue = new RumorQueue(
+    { rumors, context, settings: DEFAULT_SETTINGS } as unknown as NodeComponents,
+    DEFAULT_SETTINGS,
+  );
   for (const [name, count] of Object.entries(counts)) queue.add(originOf(name), 1, count + 1, 'repair');
   /** Queues a new message, and returns whether its origin has a cursor with the priority of new rumors. */
   const addMessage = (name: string, cause: SendCause): boolean => {

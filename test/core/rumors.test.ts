@@ -1,6 +1,7 @@
 // Tests rumor storage: ID order, the reorder buffer, log eviction and the limits on origins.
 
 import { describe, expect, test } from 'vitest';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, routeRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
@@ -127,21 +128,30 @@ describe('route rumors', () => {
 const early = rumor('Ann', 2, 'hello');
 
 test('a duplicate of a buffered out-of-order rumor resets its timeout but does not change its recorded sender', () => {
-  const buffer = new ReorderBuffer(1_000);
+  const buffer = new ReorderBuffer(1_000, () => 0);
   buffer.put(early, a, 0);
   buffer.put(early, b, 900);
   expect(buffer.take('Ann', 2, 1_800)).toMatchObject({ from: a });
 });
 
 test('a buffered out-of-order rumor expires after one second', () => {
-  const buffer = new ReorderBuffer(1_000);
+  const buffer = new ReorderBuffer(1_000, () => 0);
   buffer.put(early, a, 0);
   expect(buffer.take('Ann', 2, 1_001)).toBeUndefined();
   expect(buffer.size).toBe(0);
 });
 
+test('a buffered rumor outlasts several repairs on a long path, and never expires if its origin has an epoch', () => {
+  const buffer = new ReorderBuffer(1_000, (peer) => (peer === a ? 2_000 : 0));
+  const member = rumor(joinOrigin('Bob', '0123456789abcdef'), 2, 'hello');
+  buffer.put(early, a, 0);
+  buffer.put(member, b, 0);
+  expect([buffer.get('Ann', 2, 21_000), buffer.get('Ann', 2, 21_001)]).toEqual([early, undefined]);
+  expect(buffer.get(member.origin, 2, 3_600_000)).toEqual(member);
+});
+
 test('a buffered rumor is replaced by a rumor with the same ID and a different payload', () => {
-  const [buffer, republished] = [new ReorderBuffer(1_000), rumor('Ann', 2, 'other')];
+  const [buffer, republished] = [new ReorderBuffer(1_000, () => 0), rumor('Ann', 2, 'other')];
   buffer.put(early, a, 0);
   buffer.put(republished, b, 10);
   expect(buffer.take('Ann', 2, 20)).toMatchObject({ rumor: republished, from: b });

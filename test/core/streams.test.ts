@@ -13,7 +13,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { FakeDurableLog } from './fake-durable-log.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 const EMPTY_VECTOR = status([], ALL_ORIGINS, STANDARD_CAPABILITIES);
@@ -28,8 +28,13 @@ function createNode(): NodeHarness {
 
 describe('the receiver of a stream', () => {
   /** Sends a checkpoint with one entry to the node, and returns the entry of its report. */
-  function ask(node: NodeHarness, from: Peer, question: CheckpointEntry): CheckpointEntry | undefined {
-    node.clear().receive(from, { kind: 'checkpoint', number: 1, entries: [question] });
+  function ask(
+    node: NodeHarness,
+    from: Peer,
+    question: CheckpointEntry,
+    probeTimeout = 0,
+  ): CheckpointEntry | undefined {
+    node.clear().receive(from, { kind: 'checkpoint', number: 1, entries: [question], probeTimeout });
     return node.takeSent().flatMap(({ packet }) => (packet.kind === 'checkpointReport' ? packet.entries : []))[0];
   }
 
@@ -60,6 +65,39 @@ describe('the receiver of a stream', () => {
     ask(node.wait(1.3 * ackTimeout).receive(a, rumor('Ann', 1, 'x')), a, entry(3));
     expect(ask(node.wait(1.3 * ackTimeout), b, entry(3))?.isRefused).toBe(true);
     expect(ask(node.wait(1.5 * ackTimeout), b, entry(3))?.isRefused).toBe(false);
+  });
+
+  test.each([
+    { probeTimeout: 10_000, waitMs: 20_000 },
+    { probeTimeout: 3_600_000, waitMs: 60_000 },
+  ])('keeps a supplier whose probe timeout is $probeTimeout ms for $waitMs ms', ({ probeTimeout, waitMs }) => {
+    const node = createNode();
+    ask(node, a, entry(100), probeTimeout);
+    expect(ask(node.wait(waitMs - 1), b, entry(100))?.isRefused).toBe(true);
+    expect(ask(node.wait(1), b, entry(100))?.isRefused).toBe(false);
+  });
+
+  test('ignores the probe timeout of an untrusted supplier', () => {
+    const node = new NodeHarness({ peers: [a], settings: { extensions: true, amplificationLimit: 0 } });
+    ask(node, peer(3), entry(100), 10_000);
+    expect(ask(node.wait(DEFAULT_SETTINGS.ackTimeout), peer(4), entry(100))?.isRefused).toBe(false);
+  });
+
+  test('keeps a rumor that it has reported as received while a long path repairs an earlier rumor', () => {
+    const node = createNode().receive(a, rumor('Ann', 2, 'x'));
+    expect(ask(node, a, entry(3, [1, 3]), 2_000)).toEqual(entry(1, [1, 2]));
+    expect(ask(node.wait(8_000).receive(a, rumor('Ann', 1, 'x')), a, entry(3, [1, 3]), 2_000)).toEqual(entry(3));
+  });
+
+  test.each([
+    { cause: 'its stream has ended', waitMs: 10_000, packets: [] },
+    { cause: 'it has restarted without its data', waitMs: 2_000, packets: [EMPTY_VECTOR] },
+  ])('discards the buffered rumors of a neighbor if $cause', ({ waitMs, packets }) => {
+    const node = createNode().receive(a, rumor('Ann', 2, 'old'));
+    node.receive(b, rumor('Bob', 1, 'x'));
+    ask(node, a, entry(3, [1, 3]), 2_000);
+    node.wait(waitMs).receive(a, ...packets, rumor('Ann', 1, 'new'));
+    expect(node.node.nextId('Ann')).toBe(2);
   });
 
   test('does not let an untrusted peer exclude a configured peer', () => {
@@ -111,7 +149,7 @@ describe('the sender of a stream', () => {
   test('waits for a grant, and then sends the initial window from the ID that the neighbor wants', () => {
     const { node, sent, number } = offerRumors();
     expect(idsOf(sent)).toEqual([]);
-    expect(idsOf(report(node, number, entry(41)))).toEqual(Array.from({ length: 12 }, (_, index) => 41 + index));
+    expect(idsOf(report(node, number, entry(41)))).toEqual(Array.from({ length: 11 }, (_, index) => 41 + index));
   });
 
   test('sends nothing after a refusal or a report that matches no checkpoint', () => {
@@ -169,7 +207,9 @@ describe('the sender of a stream', () => {
   });
 
   test('sends a repeated progress query although its messages are still queued', () => {
-    const sent = awaitQueuedMessage().wait(150).takeSent();
+    const sent = awaitQueuedMessage()
+      .wait(DEFAULT_SETTINGS.initialRetransmitTimeout + 50)
+      .takeSent();
     expect(idsOf(sent)).not.toContain(15);
     expect(sent.filter(isQuery)).toHaveLength(1);
   });
@@ -193,6 +233,7 @@ describe('the sender of a stream', () => {
     const { node, number } = offerRumors();
     node.node.removePeer(a);
     const sent = report(node, number, entry(1));
+    node.publish('fills the window'.padEnd(1_000)).clear();
     expect(node.publish('new').takeRumors()).toEqual([]);
     const first = sent.find(({ packet }) => packet.kind === 'checkpoint')?.packet as Checkpoint;
     const next = report(node.wait(5).clear(), first.number, entry(7));
@@ -206,9 +247,28 @@ describe('the sender of a stream', () => {
     expect(node.wait(10_000).takePackets('checkpoint')).toEqual([]);
   });
 
-  test('stops asking a neighbor that never answers', () => {
+  test('asks again before it acts on a Status that contradicts a report', () => {
+    const { node, number } = offerRumors();
+    report(node, number, entry(101));
+    const sent = node.wait(50).clear().receive(b, EMPTY_VECTOR).takeSent();
+    expect(idsOf(sent)).toEqual([]);
+    expect(idsOf(report(node, lastCheckpointOf(sent).number, entry(1)))).toContain(1);
+  });
+
+  test('repairs a loss quickly again after a neighbor has paused for 20 s', () => {
+    const { node, number } = offerRumors();
+    const probes = node.wait(20_000).takePackets('checkpoint');
+    report(node, number, entry(101));
+    for (const { packet } of probes) node.receive(b, { kind: 'checkpointReport', number: packet.number, entries: [] });
+    node.wait(6_000).receive(a, rumor('Ann', 101, 'x'));
+    node.wait(DEFAULT_SETTINGS.ackTimeout / 2).clear();
+    const sent = node.receive(b, { ...vector('Ann', 101), capabilities: STANDARD_CAPABILITIES }).takeSent();
+    expect(idsOf(sent)).toEqual([101]);
+  });
+
+  test('asks a neighbor that never answers about once per second, and stops after 30 s', () => {
     const { node } = offerRumors();
-    expect(node.wait(10_000).takePackets('checkpoint').length).toBeLessThan(10);
+    expect(node.wait(30_000).takePackets('checkpoint').length).toBeLessThan(35);
     expect(node.wait(60_000).takePackets('checkpoint')).toEqual([]);
   });
 });

@@ -146,8 +146,9 @@ describe('route repair', () => {
     network.run(5_000);
     isLossy = true;
     send(network, 0, 2, 'second');
+    network.run(15);
+    isLossy = false;
     network.run(30_000);
-    // One of the three attempts sends nothing, because the first link still has the message.
     expect(network.counters.byKind.private.packetsOut).toBe(2 + 2 * 2);
     expect(countReceived(network, 2, 'second')).toBe(1);
   });

@@ -3,8 +3,9 @@
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import type { Node } from '../../src/core/node.js';
-import { CongestionController, type RoundTripTime } from '../../src/core/peers/congestion.js';
+import { CongestionController } from '../../src/core/peers/congestion.js';
 import type { Peers } from '../../src/core/peers/peers.js';
+import type { RoundTripTime } from '../../src/core/peers/round-trip-time.js';
 import {
   ALL_ORIGINS,
   Capability,

@@ -390,7 +390,7 @@ export class ProgressTracker implements Timer {
       (this.statusWaitCount > 0 && !progress.hasReported) || (ranges.length > 0 && !peers.areCapabilitiesKnown(peer));
     const needsReport = origins.length + ranges.length > 0;
     if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
-    // A drain gives up on a neighbor after a silence of `ackTimeout`, so several attempts must fit in that time.
+    // A drain gives up on a neighbor after a silence of about `ackTimeout`, so several attempts must fit in that time.
     const maxTimeout = settings.ackTimeout / (this.scope === 'all' ? 5 : 1) + neighbor.lag;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     if (needsStatus) this.requestStatus(neighbor);

@@ -10,6 +10,7 @@
 
 import { setBounded } from '../collections.js';
 import { Pacer } from '../peers/meters.js';
+import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import type { DropReason } from '../protocol/events.js';
 import {
   type Checkpoint,
@@ -23,17 +24,19 @@ import type { NodeComponents } from './components.js';
 
 /** Maximum number of origins whose supplier is remembered. The oldest entry is evicted first. */
 const MAX_SUPPLIED_ORIGINS = 4_096;
-/** Time for which a supplier's rate is measured before another neighbor may replace it, in milliseconds. */
-const TRIAL_MS = 2_000;
-/** Minimum remaining time of a transfer for which a change of supplier is worth a new slow start, in milliseconds. */
-const MIN_REMAINING_MS = 6_000;
+/** Minimum time for which a supplier's rate is measured before another neighbor may replace it, in milliseconds. */
+const MIN_TRIAL_MS = 2_000;
+/** Minimum length of a trial in the challenger's probe timeouts: three times the slow start that a change costs. */
+const MIN_TRIAL_TIMEOUTS = 24;
+/** Minimum remaining time of a transfer for which a change of supplier is worth a new slow start, in trials. */
+const MIN_REMAINING_TRIALS = 3;
 /**
  * Rate at which one neighbor may have IDs looked up in the reorder buffer, and the time for which credit accumulates. A
  * checkpoint of a few bytes can list thousands of IDs. IDs that this node has accepted need no lookup.
  */
 const MAX_LOOKUPS_PER_SECOND = 1_000_000;
 const LOOKUP_BURST_MS = 100;
-/** Maximum time for which a supplier may make no progress, as a multiple of `ackTimeout`. */
+/** Maximum time for which a supplier may make no progress, as a multiple of its usual timeout. */
 const MAX_STALL_FACTOR = 4;
 
 /** The neighbor that streams an origin's rumors to this node. Times are monotonic milliseconds. */
@@ -68,12 +71,15 @@ export class StreamReceiver {
    * whether the node accepts an origin's rumors.
    */
   onCheckpoint(
-    { number, entries, packets }: Checkpoint,
+    { number, entries, packets, probeTimeout = 0 }: Checkpoint,
     from: Peer,
     isReady: (origin: string) => boolean,
   ): DropReason | void {
     if (!this.allowsLookups(entries, from)) return 'busy';
     const { context, rumors } = this.parts;
+    const neighbor = this.parts.peers.find(from);
+    if (neighbor !== undefined)
+      neighbor.stream = { probeTimeout: Math.min(probeTimeout, MAX_RESPONSE_DELAY_MS), at: context.now };
     let room = MAX_CHECKPOINT_RANGES;
     const answers = entries.map(({ origin, nextId: end, ranges, isOnDisk = false }): CheckpointEntry => {
       const missing = limitRanges(
@@ -85,7 +91,7 @@ export class StreamReceiver {
       const isRefused = !isReady(origin) || (end > 0 && !(isWanted && this.grant(origin, end, from, isOnDisk)));
       return { origin, nextId: rumors.nextIdOf(origin), ranges: missing, isRefused };
     });
-    const received = packets?.[0] && this.parts.peers.find(from)?.received?.list(packets[0]);
+    const received = packets?.[0] && neighbor?.received?.list(packets[0]);
     context.outbox.send(
       { kind: 'checkpointReport', number, entries: answers, ...(received?.[0] && { packets: received }) },
       from,
@@ -138,7 +144,12 @@ export class StreamReceiver {
     const isPreferred = current !== undefined && peers.isTrusted(peer) && !peers.isTrusted(current.peer);
     if (current !== undefined && !isPreferred && !this.isStalled(current)) {
       const rate = (nextId - current.firstId) / (now - current.since);
-      const isLong = now - current.since >= TRIAL_MS && current.end - nextId >= rate * MIN_REMAINING_MS;
+      const trialMs = Math.max(
+        MIN_TRIAL_MS,
+        2 * this.probeTimeoutOf(current.peer),
+        MIN_TRIAL_TIMEOUTS * this.probeTimeoutOf(peer),
+      );
+      const isLong = now - current.since >= trialMs && current.end - nextId >= rate * MIN_REMAINING_TRIALS * trialMs;
       const mayBeFaster = isLong && (rates.get(peer) ?? Number.POSITIVE_INFINITY) >= 2 * rate;
       if (!mayBeFaster && !(isOnDisk && peer === this.diskReader)) return false;
       if (isLong) rates.set(current.peer, rate);
@@ -173,11 +184,17 @@ export class StreamReceiver {
    * An origin may also wait for its turn while its supplier delivers other origins.
    */
   private isStalled({ peer, progressAt, longestPause }: Supplier): boolean {
-    const { context, peers, settings } = this.parts;
-    const timeout = settings.ackTimeout + 2 * peers.lagOf(peer);
+    const { context, settings } = this.parts;
+    const timeout = settings.ackTimeout + 2 * this.probeTimeoutOf(peer);
     if (context.now - progressAt >= MAX_STALL_FACTOR * timeout) return true;
     const busyAt = Math.max(progressAt, this.busyAt.get(peer) ?? progressAt);
     return context.now - busyAt >= Math.max(timeout, 2 * longestPause);
+  }
+
+  /** Returns the time that a supplier needs to respond. An untrusted peer must not keep its role by claiming a long one. */
+  private probeTimeoutOf(peer: Peer): number {
+    const { peers } = this.parts;
+    return peers.isTrusted(peer) ? Math.max(peers.lagOf(peer), peers.streamTimeoutOf(peer)) : 0;
   }
 }
 

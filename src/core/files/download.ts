@@ -5,7 +5,7 @@
 //
 // Invariants:
 // 1. A chunk is stored only if its hash matches the requested hash.
-// 2. A running download fails if no block arrives for `downloadIdleTimeout`, not even one that is queued ahead of it.
+// 2. A running download fails if no block arrives for its idle timeout, not even one that is queued ahead of it.
 
 import { PeersterError } from '../protocol/errors.js';
 import { CHUNK_BYTES } from './blocks.js';
@@ -46,7 +46,7 @@ export class Download implements BlockReceiver {
   private readonly hashTree: HashTree;
   /** Time of this download's last block. */
   private progressAt: number;
-  /** Time from which `downloadIdleTimeout` counts. */
+  /** Time from which the idle timeout counts. */
   private idleSince: number;
   private isHashBlockPending = false;
   private resumeAt = Number.POSITIVE_INFINITY;
@@ -75,7 +75,7 @@ export class Download implements BlockReceiver {
   /** Time at which `tick` must next be called, in monotonic milliseconds. */
   get deadline(): number {
     if (this.state !== 'running') return Number.POSITIVE_INFINITY;
-    return Math.min(this.resumeAt, this.idleSince + this.shared.settings.downloadIdleTimeout, this.scheduler.deadline);
+    return Math.min(this.resumeAt, this.idleSince + this.scheduler.idleTimeout, this.scheduler.deadline);
   }
 
   /** Handles a block of any download. On a slow path, this download's blocks wait behind those of earlier requests. */
@@ -88,7 +88,7 @@ export class Download implements BlockReceiver {
     if (this.state !== 'running') return;
     const { now } = this.shared.context;
     this.scheduler.requeueOverdue();
-    if (now >= this.idleSince + this.shared.settings.downloadIdleTimeout)
+    if (now >= this.idleSince + this.scheduler.idleTimeout)
       return this.fail('SOURCES_UNRESPONSIVE', this.timeoutMessage());
     this.advance();
   }
@@ -163,7 +163,7 @@ export class Download implements BlockReceiver {
   }
 
   private timeoutMessage(): string {
-    const seconds = this.shared.settings.downloadIdleTimeout / 1_000;
+    const seconds = this.scheduler.idleTimeout / 1_000;
     return `timed out after ${seconds} s waiting for data for ${this.spec.name}: ${this.scheduler.stallReason}`;
   }
 

@@ -6,7 +6,7 @@
 //
 // Invariant: a node has at most one `BlockRequest` per hash, even if several chunks or downloads need the block.
 
-import { RoundTripTime } from '../peers/congestion.js';
+import { MAX_RESPONSE_DELAY_MS, RoundTripTime } from '../peers/round-trip-time.js';
 import type { Context, PacketRouter } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { dataRequest } from '../protocol/packet.js';
@@ -38,6 +38,8 @@ interface ScheduledDownload extends BlockReceiver {
 const ROUTE_RETRY_MS = 250;
 /** Interval at which a download with no requests in flight checks for new sources, in milliseconds. */
 const LOOKUP_INTERVAL_MS = 1_000;
+/** Number of a source's reply times for which a download waits at least, so that a slow path can repair a loss. */
+const MIN_IDLE_REPLY_TIMES = 4;
 
 /** Schedules the block requests of one download across its sources, and retries lost requests. */
 export class RequestScheduler {
@@ -62,6 +64,12 @@ export class RequestScheduler {
       for (const request of source.inflight) if (request.dueAt < earliest) earliest = request.dueAt;
     }
     return earliest === Number.POSITIVE_INFINITY ? now + LOOKUP_INTERVAL_MS : earliest;
+  }
+
+  /** Time without a block after which the download fails, in milliseconds. */
+  get idleTimeout(): number {
+    const replyTimes = this.sources.map(({ replyTime }) => MIN_IDLE_REPLY_TIMES * replyTime);
+    return Math.ceil(Math.max(this.shared.settings.downloadIdleTimeout, ...replyTimes));
   }
 
   /** A human-readable explanation of why no blocks are arriving. */
@@ -285,6 +293,10 @@ class Source {
   /** The round-trip time of the whole route, or undefined before the first reply. */
   private rtt: RoundTripTime | undefined;
   private backOff = 1;
+  /** Time since which the next reply has been awaited, or undefined if no request is outstanding. */
+  private awaitedSince: number | undefined;
+  /** The longest wait for a reply since the last round-trip sample. Repeated requests yield no samples. */
+  private longestWait = 0;
   private consecutiveTimeouts = 0;
   private windowReducedAt = Number.NEGATIVE_INFINITY;
   private noRouteUntil = Number.NEGATIVE_INFINITY;
@@ -347,6 +359,7 @@ class Source {
   onSent(request: BlockRequest, now: number): void {
     request.onSent(this.name, now, this.timeout(2 ** Math.min(request.attemptsAt(this.name), 8)));
     this.inflight.push(request);
+    this.awaitedSince ??= now;
   }
 
   /** Records that the source is responsive. */
@@ -360,9 +373,11 @@ class Source {
    */
   onReply(request: BlockRequest, now: number): readonly BlockRequest[] {
     const index = this.inflight.indexOf(request);
+    this.longestWait = Math.max(this.longestWait, now - (this.awaitedSince ?? now));
+    if (index >= 0) this.inflight.splice(index, 1);
+    this.awaitedSince = this.inflight.length > 0 ? now : undefined;
     if (index < 0) return NO_REQUESTS;
-    if (request.attempts === 1) this.addRttSample(now - request.sentAt);
-    this.inflight.splice(index, 1);
+    if (request.attempts === 1) this.addRttSample(now - request.sentAt, now);
     // The later replies are queued behind this one, so their timeouts start again (RFC 6298, section 5.3).
     const dueAt = now + this.timeout(1);
     for (const later of this.inflight.slice(index)) later.dueAt = Math.max(later.dueAt, dueAt);
@@ -370,9 +385,12 @@ class Source {
     this.growWindow();
     if (index === 0) return NO_REQUESTS;
     const threshold = REORDER_THRESHOLD * this.blocksPerReply;
+    // On a path with jitter, many later replies can overtake a reply that is still on time. No timer is involved, so
+    // the margin needs no minimum.
+    const sentBefore = this.rtt === undefined ? now : now - this.rtt.smoothed - 4 * this.rtt.variation;
     const lost = this.inflight
       .slice(0, index)
-      .filter((each) => each.chunk !== undefined && ++each.overtaken >= threshold);
+      .filter((each) => each.chunk !== undefined && ++each.overtaken >= threshold && each.sentAt <= sentBefore);
     if (lost.length > 0) this.onLoss(lost, now);
     return lost;
   }
@@ -421,12 +439,24 @@ class Source {
   private timeout(factor: number): number {
     const { minBlockTimeout, initialBlockTimeout, maxBlockTimeout } = this.settings;
     const measured = this.rtt === undefined ? initialBlockTimeout : Math.max(minBlockTimeout, this.rtt.probeTimeout);
-    return Math.min(measured * Math.max(this.backOff, factor), maxBlockTimeout);
+    return Math.max(this.replyTime, Math.min(measured * Math.max(this.backOff, factor), maxBlockTimeout));
   }
 
-  private addRttSample(ms: number): void {
+  /** Time that a reply needs according to the earlier replies, in milliseconds. No timeout is shorter. */
+  get replyTime(): number {
+    return Math.min(Math.max(this.rtt?.probeTimeout ?? 0, 2 * this.longestWait), MAX_RESPONSE_DELAY_MS);
+  }
+
+  private addRttSample(ms: number, now: number): void {
+    const { maxBlockTimeout, initialBlockTimeout } = this.settings;
+    const hasWaitedLong = this.replyTime > maxBlockTimeout;
     this.backOff = 1;
-    (this.rtt ??= new RoundTripTime(this.settings.initialBlockTimeout)).addSample(ms);
+    this.longestWait = 0;
+    (this.rtt ??= new RoundTripTime(initialBlockTimeout)).addSample(ms);
+    // The long wait may have been an outage instead of a slow path.
+    if (hasWaitedLong)
+      for (const request of this.inflight)
+        request.dueAt = Math.min(request.dueAt, now + this.timeout(Number.POSITIVE_INFINITY));
   }
 }
 

@@ -268,7 +268,7 @@ export class Overlay implements LinkStateListener, Timer {
     const link = this.links.find(from);
     if (link !== undefined) {
       const isValid = this.links.receive(link, packet);
-      if (link.confirmedAt === this.context.now) peers.onKeepalive(from);
+      if (link.confirmedAt === this.context.now) peers.onHeard(from);
       return isValid;
     }
     // The sender may have accepted this node's request in a packet that was lost.

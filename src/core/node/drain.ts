@@ -110,12 +110,15 @@ export class Drain implements Timer {
   /** Ends the drain if there is no reason to wait any longer. */
   check(): void {
     if (this.report !== undefined) return;
-    const { context, settings } = this.parts;
+    const { context, peers, settings } = this.parts;
     const { now } = context;
     const remaining = this.countRemaining();
     if (remaining < this.fewestRemaining) [this.fewestRemaining, this.progressAt] = [remaining, now];
     // The limit outlasts the suspension of an origin (L9), and the time to replace neighbors that have crashed.
-    const stallTimeout = Math.max(5 * settings.ackTimeout, 1.25 * (settings.linkTimeout + settings.failureDelay));
+    const stallTimeout = Math.max(
+      5 * (settings.ackTimeout + peers.longestLag),
+      1.25 * (settings.linkTimeout + settings.failureDelay),
+    );
     const isLate = now >= Math.min(this.startedAt + settings.drainTimeout, this.progressAt + stallTimeout);
     if (remaining === 0 || isLate || !this.mayFindRecipient()) this.end();
   }
@@ -205,7 +208,7 @@ export class Drain implements Timer {
     const { context, peers, settings } = this.parts;
     const neighbor = peers.find(peer);
     const isResponsive = peers.reachability(neighbor, context.now) === 'reachable';
-    const timeout = isResponsive ? settings.ackTimeout : SILENT_PEER_TIMEOUT_MS;
+    const timeout = isResponsive ? settings.ackTimeout + 2 * peers.lagOf(peer) : SILENT_PEER_TIMEOUT_MS;
     return context.now < Math.max(this.startedAt, neighbor?.heardAt ?? 0) + timeout;
   }
 

@@ -6,9 +6,9 @@
 
 import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
-import type { RoundTripTime } from './congestion.js';
 import type { Progress } from './progress.js';
 import type { ReceivedPackets } from './received-packets.js';
+import type { RoundTripTime } from './round-trip-time.js';
 
 /** The yes-or-no properties of a `Neighbor`. They share one number, to save memory in large simulations. */
 export const NeighborFlag = {
@@ -27,7 +27,7 @@ export const NeighborFlag = {
 } as const;
 
 /**
- * Round-trip time above which a member gets announcements and requests at most once per round trip, in milliseconds.
+ * Round-trip time above which a neighbor gets announcements and requests at most once per round trip, in milliseconds.
  */
 export const LONG_ROUND_TRIP_MS = 250;
 
@@ -48,9 +48,12 @@ export class Neighbor {
   /** Rate of the peer's unsolicited Statuses, in the encoding of reachability.ts. */
   statusRate = 0;
   /**
-   * A member's round-trip estimate, which outlives its `Link`. The field is only declared, so that it takes no space.
+   * The round-trip estimate of a link that has queued traffic. A member's estimate outlives its `Link`. The field is
+   * only declared, so that it takes no space.
    */
-  declare rtt?: RoundTripTime;
+  declare rtt?: RoundTripTime | undefined;
+  /** The probe timeout and the time of the peer's last checkpoint. The field is only declared, so that it takes no space. */
+  declare stream?: { readonly probeTimeout: number; readonly at: number } | undefined;
   tree: TreeLink | undefined;
   /** Exists once this node tracks the peer's progress. The field is only declared, so that it takes no space. */
   declare progress?: Progress | undefined;
@@ -61,12 +64,12 @@ export class Neighbor {
   constructor(readonly peer: Peer) {}
 
   /**
-   * The round-trip time to a member that responds slowly, and 0 for other neighbors. Packets that bypass the window are
+   * The round-trip time to a neighbor that is known to respond slowly, and otherwise 0. Packets that bypass the window are
    * at least this far apart, so that they slow down when queues grow.
    */
   get lag(): number {
     const ms = this.rtt?.latest ?? 0;
-    return ms > LONG_ROUND_TRIP_MS && this.is(NeighborFlag.linked) ? Math.ceil(ms) : 0;
+    return ms > LONG_ROUND_TRIP_MS ? Math.ceil(ms) : 0;
   }
 
   /** Returns whether the peer has announced a capability. */

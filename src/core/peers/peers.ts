@@ -28,10 +28,10 @@ import {
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
-import { RoundTripTime } from './congestion.js';
 import { type Neighbor, NeighborFlag } from './neighbor.js';
 import { PeerTable } from './peer-table.js';
 import { addSample, estimateReachability, type Reachability, startRate } from './reachability.js';
+import { RoundTripTime } from './round-trip-time.js';
 
 /** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {
@@ -140,9 +140,18 @@ export class Peers extends PeerTable {
     return this.find(peer)?.lag ?? 0;
   }
 
+  /** Returns the probe timeout of a peer's stream to this node in milliseconds, or 0 if no stream is in progress. */
+  streamTimeoutOf(peer: Peer): number {
+    const stream = this.find(peer)?.stream;
+    if (stream === undefined) return 0;
+    const endsAt = stream.at + this.settings.ackTimeout + MAX_STREAM_SILENCE_TIMEOUTS * stream.probeTimeout;
+    return this.context.now <= endsAt ? stream.probeTimeout : 0;
+  }
+
+  /** The longest `Neighbor.lag` of the trusted peers. Any other host could delay this node by responding slowly. */
   get longestLag(): number {
     let longest = 0;
-    for (const { lag } of this.neighbors) longest = Math.max(longest, lag);
+    for (const { lag, peer } of this.neighbors) if (lag > longest && this.isTrusted(peer)) longest = lag;
     return longest;
   }
 
@@ -183,12 +192,14 @@ export class Peers extends PeerTable {
 
   /** Removes the peer of a link that has ended, unless the peer is configured. */
   unlink(peer: Peer): void {
-    if (this.isConfigured(peer)) this.find(peer)?.set(NeighborFlag.linked, false);
-    else this.remove(peer);
+    if (!this.isConfigured(peer)) return void this.remove(peer);
+    const neighbor = this.find(peer);
+    neighbor?.set(NeighborFlag.linked, false);
+    if (neighbor !== undefined) neighbor.rtt = undefined;
   }
 
-  /** Records a keepalive from a linked member. */
-  onKeepalive(peer: Peer): void {
+  /** Records a keepalive or a fragment from a linked member. */
+  onHeard(peer: Peer): void {
     const neighbor = this.find(peer);
     if (neighbor !== undefined) neighbor.heardAt = this.context.now;
   }
@@ -523,6 +534,9 @@ export interface PeerInfo {
 
 /** Upper bound on the bytes that a name and the request for the peer's name add to a Status. */
 const MAX_NAME_FIELDS_BYTES = LIMITS.nameBytes + 16;
+
+/** Number of probe timeouts without a checkpoint after which a peer's stream counts as ended. */
+const MAX_STREAM_SILENCE_TIMEOUTS = 4;
 
 /** Time after a rumor during which Statuses are not counted as anti-entropy, because rumors trigger Statuses. */
 const RUMOR_ECHO_MS = 1_000;

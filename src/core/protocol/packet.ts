@@ -277,6 +277,8 @@ export interface Checkpoint {
   /** In a checkpoint, one range that covers the link's numbered packets in flight. In a report, the received ones. */
   readonly packets?: readonly IdRange[] | undefined;
   readonly entries: readonly CheckpointEntry[];
+  /** In a checkpoint, the time for which the sender waits for a report, in milliseconds. */
+  readonly probeTimeout?: number | undefined;
   /** Set only if `entries` is empty, because the report may wait for the disk and must not hold up the window. */
   readonly progress?: ProgressMessage | undefined;
 }

@@ -35,7 +35,8 @@ export const SETTING_DEFINITIONS = {
       'If the timeout expires during rumor mongering, the node flips the coin. ' +
       'This value also caps the backoff of retransmissions, and scales the timeouts of private messages and route discovery. ' +
       'With a lower value, nodes skip failed peers sooner. ' +
-      'Keep it well above the round-trip time.',
+      'A Peerster neighbor gets more time while its round-trip time is known to be longer. ' +
+      'With course nodes, keep it well above the round-trip time.',
     default: 1_000,
     min: 1,
     max: 3_600_000,
@@ -453,7 +454,7 @@ export const SETTING_DEFINITIONS = {
   maxBlockTimeout: {
     type: 'duration',
     description:
-      'Maximum timeout for a block request. ' +
+      'Maximum timeout for a block request, unless the replies from the source have needed longer. ' +
       'The timeout grows up to this value after repeated losses. ' +
       'With a lower value, downloads resume sooner after an outage, but unresponsive sources receive more requests.',
     default: 5_000,
@@ -464,6 +465,8 @@ export const SETTING_DEFINITIONS = {
     type: 'duration',
     description:
       'Time that a download waits for a new block before it fails. ' +
+      'Blocks that other downloads had requested earlier also restart the wait. ' +
+      'On a slow route, the download waits for at least four times as long as earlier blocks have needed, up to two minutes. ' +
       'With a higher value, downloads survive longer outages, but take longer to fail if the sources are unreachable.',
     default: 60_000,
     min: 1,

@@ -5,16 +5,10 @@ import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { detachRumor, isSameRumor, messageSize, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 
-/**
- * Time after which a buffered rumor expires, in milliseconds. By then, any peer that has the missing earlier rumor
- * should have retransmitted it.
- */
-const MAX_BUFFER_AGE_MS = 1_000;
-/**
- * Factor by which the rumors of an origin with an epoch are kept longer. Such an origin never reuses an ID, and a
- * retransmission can take several seconds on a long or slow path.
- */
-const EPOCH_AGE_FACTOR = 30;
+/** Minimum time for which a rumor stays buffered, in milliseconds. */
+const MIN_BUFFER_AGE_MS = 1_000;
+/** Additional time in the sender's probe timeouts. It allows for several lost retransmissions of an earlier rumor. */
+const BUFFERED_TIMEOUTS = 10;
 
 /** Approximate memory use of a buffered rumor without its content, in bytes. */
 const RUMOR_OVERHEAD_BYTES = 128;
@@ -41,7 +35,7 @@ interface OriginBuffer {
  * A bounded buffer for out-of-order rumors. The oldest rumor is evicted first.
  *
  * Buffered rumors expire, because their origin may have restarted and reused the ID for a different message. If an
- * expired rumor is still valid, a peer sends it again.
+ * expired rumor is still valid, a peer sends it again. An origin with an epoch never reuses an ID.
  */
 export class ReorderBuffer {
   private readonly byOrigin = new Map<string, OriginBuffer>();
@@ -51,11 +45,11 @@ export class ReorderBuffer {
   /** The sum of `bufferedSize` over all buffered rumors. */
   bytes = 0;
 
-  /** @param maxAgeMs Time after which a buffered rumor expires, in milliseconds. */
+  /** @param timeoutOf Returns the probe timeout of a peer's stream in milliseconds, or 0 if the peer sends no stream. */
   constructor(
     private readonly byteCapacity: number,
+    private readonly timeoutOf: (peer: Peer) => number,
     private readonly capacity: number = LIMITS.bufferedRumors,
-    private readonly maxAgeMs = MAX_BUFFER_AGE_MS,
   ) {}
 
   get size(): number {
@@ -107,8 +101,8 @@ export class ReorderBuffer {
     for (const [id, buffered] of this.byOrigin.get(origin)?.byId ?? []) if (id < end) this.remove(buffered);
   }
 
-  private hasExpired({ rumor, at }: BufferedRumor, now: number): boolean {
-    return now - at > this.maxAgeMs * (hasEpoch(rumor.origin) ? EPOCH_AGE_FACTOR : 1);
+  private hasExpired({ rumor, from, at }: BufferedRumor, now: number): boolean {
+    return !hasEpoch(rumor.origin) && now - at > MIN_BUFFER_AGE_MS + BUFFERED_TIMEOUTS * this.timeoutOf(from);
   }
 
   private remove(buffered: BufferedRumor | undefined): void {

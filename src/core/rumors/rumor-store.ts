@@ -68,7 +68,7 @@ export class RumorStore {
 
   constructor(
     private readonly context: Context,
-    private readonly peers: Introducers,
+    private readonly peers: Introducers & { streamTimeoutOf(peer: Peer): number },
     readonly limits: MemoryLimits,
     /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
     readonly spreadsOutOfOrder: boolean,
@@ -541,7 +541,9 @@ export class RumorStore {
       this.context.outbox.onLimit?.('reorderWindow');
       return 'out-of-window';
     }
-    this.reorderBuffer ??= new ReorderBuffer(this.limits.bufferedRumorBytes);
+    this.reorderBuffer ??= new ReorderBuffer(this.limits.bufferedRumorBytes, (peer) =>
+      this.peers.streamTimeoutOf(peer),
+    );
     const exceeded = this.reorderBuffer.put(rumor, from, this.context.now);
     if (exceeded !== undefined) this.context.outbox.onLimit?.(exceeded);
     return 'buffered';
@@ -556,7 +558,7 @@ export class RumorStore {
     if (origin === undefined) return 'origins-full';
     this.reorderBuffer ??= new ReorderBuffer(
       Number.POSITIVE_INFINITY,
-      Number.POSITIVE_INFINITY,
+      () => Number.POSITIVE_INFINITY,
       Number.POSITIVE_INFINITY,
     );
     if (this.reorderBuffer.get(rumor.origin, rumor.id, this.context.now) !== undefined) return 'known';

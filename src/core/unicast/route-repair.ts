@@ -17,7 +17,8 @@
 // silence. It restarts when the first link makes progress, when an earlier packet to the destination is acknowledged,
 // and when a relay reports a queued packet. A node without room answers `busy`, and the holder tries later.
 //
-// Downloads retransmit their own requests, so only one data packet per destination and `ackTimeout` is acknowledged.
+// Downloads retransmit their own requests, so only one data packet per destination is acknowledged at a time, and at
+// most one per `ackTimeout`.
 //
 // Invariants:
 // 1. A held packet has a deadline, or is waiting for the disk or for the discovery of its destination.
@@ -27,6 +28,7 @@
 //    therefore causes no retransmission.
 
 import { setBounded } from '../collections.js';
+import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import {
   type PacketQueues,
   type PacketRouter,
@@ -264,12 +266,14 @@ export class RouteRepair implements PacketRouter, Timer {
    */
   private restartTimeouts(reported: HeldPacket, outcome: 'queued' | 'delivered'): void {
     const { destination } = reported.packet;
-    const deadline = this.parts.context.now + this.timeoutFor(destination);
+    const { now } = this.parts.context;
+    const timeout = this.timeoutFor(destination);
     let isLater = false;
     for (const held of this.held) {
       isLater ||= held === reported;
       if (held.state !== 'sent' || held.packet.destination !== destination) continue;
-      if (isLater || (outcome === 'queued' && held.overtaken < MAX_OVERTAKEN)) postpone(held, deadline);
+      if (isLater || (outcome === 'queued' && held.overtaken < MAX_OVERTAKEN))
+        postpone(held, now + extendIfLast(held, timeout));
       else if (outcome === 'delivered') held.overtaken++;
     }
   }
@@ -297,7 +301,8 @@ export class RouteRepair implements PacketRouter, Timer {
     const { destination } = held.packet;
     if (held.state === 'refused')
       return this.hasRoute(destination) ? void this.transmit(held) : this.onFailure(held, 'no-route');
-    const deadline = (held.queued?.activeAt ?? Number.NEGATIVE_INFINITY) + this.timeoutFor(destination);
+    const deadline =
+      (held.queued?.activeAt ?? Number.NEGATIVE_INFINITY) + extendIfLast(held, this.timeoutFor(destination));
     if (deadline <= this.parts.context.now) this.onFailure(held, 'no-ack');
     else if (held.queued?.isPending) postpone(held, deadline);
     else held.deadline = deadline;
@@ -406,6 +411,8 @@ export class RouteRepair implements PacketRouter, Timer {
     if (!isData(packet)) return true;
     const probedAt = this.probedAt.get(packet.destination) ?? Number.NEGATIVE_INFINITY;
     if (context.now - probedAt < settings.ackTimeout || this.discoveries.has(packet.destination)) return false;
+    for (const held of this.held)
+      if (isData(held.packet) && held.packet.destination === packet.destination) return false;
     setBounded(this.probedAt, packet.destination, context.now, LIMITS.returnRoutes);
     return true;
   }
@@ -467,9 +474,14 @@ export class RouteRepair implements PacketRouter, Timer {
       this.release(held);
       return dropReasonOf(this.router.send(held.packet, nextHop));
     }
+    // A block that is only slow would occupy its path again, and its download repeats the request if it was lost.
+    if (held.packet.kind === 'dataReply' && held.failure === 'no-ack' && nextHop === held.nextHop) {
+      this.release(held);
+      return undefined;
+    }
     const isStillQueued = nextHop === held.nextHop && held.queued?.isPending === true;
     held.attempts++;
-    this.wait(held, 'sent', this.timeoutFor(destination));
+    this.wait(held, 'sent', extendIfLast(held, this.timeoutFor(destination)));
     if (isStillQueued) return undefined;
     const ackId = this.newId();
     held.ackIds.push(ackId);
@@ -615,6 +627,14 @@ export class RouteRepair implements PacketRouter, Timer {
     const { outbox } = this.parts.context;
     if (outbox.wants('route-repair')) outbox.emit({ kind: 'route-repair', destination, step, nextHop });
   }
+}
+
+/**
+ * Returns the timeout of a packet's current attempt. The early attempts look for another route quickly. The last attempt
+ * of a private message waits for the slowest supported path, because the route may only be slower than expected.
+ */
+function extendIfLast({ packet, attempts }: HeldPacket, timeout: number): number {
+  return packet.kind === 'private' && attempts >= MAX_ATTEMPTS ? Math.max(timeout, MAX_RESPONSE_DELAY_MS) : timeout;
 }
 
 function postpone(held: HeldPacket, deadline: number): void {

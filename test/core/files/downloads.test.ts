@@ -171,6 +171,29 @@ describe('downloads', () => {
     expect(download.state).toBe('done');
   });
 
+  test('a download repeats no request if its blocks keep arriving as slowly as the first blocks', () => {
+    const { harness, bob, download } = startDownload(seededBytes(8 * CHUNK_BYTES));
+    harness.wait(8_000);
+    harness.replyFrom(bob, (harness.takeRequests()[0] as DataRequest).hashValue);
+    for (const { hashValue } of harness.takeRequests()) {
+      harness.wait(8_000);
+      expect(harness.takeRequests()).toEqual([]);
+      harness.replyFrom(bob, hashValue);
+    }
+    harness.runDiskCallbacks();
+    expect(download.state).toBe('done');
+  });
+
+  test('a download retries quickly again once a reply shows that a long wait was an outage', () => {
+    const { harness, bob } = startDownload(seededBytes(2 * CHUNK_BYTES));
+    harness.wait(20_000);
+    harness.replyFrom(bob, (harness.takeRequests()[0] as DataRequest).hashValue);
+    const [lost, answered] = harness.takeRequests() as [DataRequest, DataRequest];
+    harness.replyFrom(bob, answered.hashValue);
+    harness.wait(5_000);
+    expect(harness.takeRequests()[0]?.hashValue).toEqual(lost.hashValue);
+  });
+
   test('a download that cannot be written fails with the disk error and discards the partial file', () => {
     const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK_BYTES));
     const abandon = vi.spyOn(harness.disk, 'abandon');

@@ -66,11 +66,12 @@ function measureDelay(isCluster: boolean, strategy: 'mongering' | 'tree', scenar
 
   isPartitioned = false;
   rules.add(bandwidth(125_000, 65_536));
-  network.runUntil(() => network.nextId(RECEIVER, nameOf(0)) > 1, 60_000);
+  expect(network.runUntil(() => network.nextId(RECEIVER, nameOf(0)) > 1, 60_000)).toBe(true);
   wait(1_000);
   const start = network.now;
   publish(burst);
   network.runUntil(() => network.nextId(RECEIVER, origin) === network.nextId(publisher, origin), 60_000);
+  expect(network.node(RECEIVER).log.end, 'the history is still being sent').toBeLessThan(HISTORY_MESSAGES);
   return network.now - start;
 }
 

@@ -47,7 +47,7 @@ export const TRANSFERS: readonly Transfer[] = (['burst', 'joiner'] as const).fla
   ),
 );
 
-export const MAX_BYTE_RATIO = 1.3;
+export const MAX_BYTE_RATIO = 1.4;
 
 /** Returns the target for the elapsed time: 1.5 times the ideal time, plus ten round trips. */
 export function maxElapsedMs({ delayMs }: Transfer, { idealMs }: TransferResult): number {

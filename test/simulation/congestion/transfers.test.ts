@@ -43,10 +43,22 @@ describe('congestion control', () => {
     expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
   });
 
+  test('fragments keep a member alive while one message takes longer than the link timeout', async () => {
+    const transfer: Transfer = { kind: 'burst', messageBytes: 8_000, megabitsPerSecond: 0.0192, delayMs: 50 };
+    expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
+  });
+
+  test('a joiner keeps one supplier at a time on a path with a round trip of 4 s', { tags: ['slow'] }, async () => {
+    const fault: LinkRule = (_from, _to, _bytes, now) => Math.min(2_000, Math.max(0, now - 300) / 2);
+    const result = await measureTransfer({ ...JOINER, megabitsPerSecond: 1, fault }, 30_000);
+    expect(result.byteRatio).toBeLessThanOrEqual(1.3);
+    expect(result.elapsedMs).toBeLessThanOrEqual(1.5 * result.idealMs + 17 * 4_000);
+  });
+
   test('a stream recovers its speed after the path has become much longer', { tags: ['slow'] }, async () => {
     const fault: LinkRule = (_from, _to, _bytes, now) => (now > 1_000 ? 120 : PASS);
     const result = await measureTransfer({ ...JOINER, fault }, 5_000);
-    expect(result.elapsedMs).toBeLessThanOrEqual(4 * result.idealMs);
+    expect(result.elapsedMs).toBeLessThanOrEqual(3 * result.idealMs);
   });
 
   test('a loss on a long path does not make the receiver discard the rumors that followed it', async () => {

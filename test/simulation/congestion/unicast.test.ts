@@ -166,7 +166,7 @@ describe('bursts of private messages', () => {
     const network = new Network(['01']);
     network.rules.add((_from, _to, bytes) => (bytes > 500 ? DROP : PASS));
     network.burst(0, 1, 1);
-    network.run(20_000);
+    network.run(45_000);
     expect(network.repairs.at(-1)).toBe('undelivered');
     const sent = network.countSent(0);
     network.run(20_000);

@@ -125,6 +125,7 @@ function catchUpWithAnn(hasNewMessage: boolean): { elapsedMs: number; received: 
         node.receive(c, { kind: 'checkpointReport', number: packet.number, entries });
       }
   }
+  expect(nextIdOf('Ann')).toBe(hasNewMessage ? 3 : 2);
   return { elapsedMs: node.now - start, received: nextIdOf('many') - 1 };
 }
 

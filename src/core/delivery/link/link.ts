@@ -154,6 +154,8 @@ export abstract class Link {
    * is based on the round-trip time, instead of waiting for `ackTimeout`.
    */
   protected isBusy = false;
+  /** Whether a rumor has been in flight for `ackTimeout`. */
+  protected hasTimedOut = false;
   /** Time of the peer's last version vector or checkpoint report, or -1 if there was none. */
   protected heardAt = -1;
   /** Time of the first rumor that was sent after `heardAt`, or undefined if no response is pending. */
@@ -192,6 +194,11 @@ export abstract class Link {
   /** Acts on an overdue acknowledgment. */
   protected abstract recover(now: number): void;
 
+  /** Time after which a rumor that was sent at once counts as unacknowledged, in milliseconds. */
+  get ackTimeout(): number {
+    return this.parts.settings.ackTimeout;
+  }
+
   /** Whether no rumors are in flight or queued. */
   get isIdle(): boolean {
     return this.flights.size === 0;
@@ -224,13 +231,13 @@ export abstract class Link {
 
   /** See `Delivery.offer`. */
   offer(run: RumorRun, origin: Origin, isNew: boolean, _wasStreamed: boolean): boolean {
-    const { context, settings } = this.parts;
+    const { context } = this.parts;
     const nextId = (this.nextIds[origin.slot] ??= run[0].id);
     const flight = this.flights.get(origin);
     let isSent = false;
     for (const rumor of run) {
       const isMissing = rumor.id >= nextId;
-      if (flight !== undefined && flight.sentAt(rumor.id) > context.now - settings.ackTimeout) continue;
+      if (flight !== undefined && flight.sentAt(rumor.id) > context.now - this.ackTimeout) continue;
       if ((!isMissing || (!isNew && this.isKnownToHave(rumor))) && !this.host.allowsRedundant()) continue;
       const hasSpace = isNew ? this.hasWindowSpace : this.mayRepeat;
       if (isMissing && !hasSpace) {
@@ -405,7 +412,7 @@ export abstract class Link {
   /** Time at which `onTimer` has work to do, or Infinity. */
   get dueAt(): number {
     const oldest = this.findOldestSentAt();
-    const expiresAt = Math.min(this.unansweredSince ?? oldest, oldest) + this.parts.settings.ackTimeout;
+    const expiresAt = Math.min(this.unansweredSince ?? oldest, oldest) + this.ackTimeout;
     return Math.min(expiresAt, this.recoverAt(oldest));
   }
 
@@ -417,7 +424,7 @@ export abstract class Link {
   /** Arms the timer for a lower bound of `dueAt`, which avoids a scan of the rumors in flight. */
   protected schedule(): void {
     const { now } = this.parts.context;
-    this.host.armBy(Math.max(now, Math.min(now + this.parts.settings.ackTimeout, this.recoverAt(this.inFlightSince))));
+    this.host.armBy(Math.max(now, Math.min(now + this.ackTimeout, this.recoverAt(this.inFlightSince))));
   }
 
   /** Lower limit of the retransmission timeout, which includes the time for which the peer delays acknowledgments. */
@@ -430,13 +437,14 @@ export abstract class Link {
    * link as silent and abandons all rumors in flight.
    */
   private expire(now: number): void {
-    const cutoff = now - this.parts.settings.ackTimeout;
+    const cutoff = now - this.ackTimeout;
     const isUnanswered = this.unansweredSince !== undefined && this.unansweredSince <= cutoff;
     if (isUnanswered) this.onUnanswered();
     for (const flight of this.flights.values()) {
       const firstRecent = isUnanswered ? -1 : flight.inFlight.findIndex(({ sentAt }) => sentAt > cutoff);
       const count = firstRecent < 0 ? flight.inFlight.length : firstRecent;
       if (count === 0) continue;
+      this.hasTimedOut = true;
       for (const rumor of this.takeInFlight(flight, count)) this.host.listener.onTimeout?.(rumor, this.peer);
     }
   }

@@ -56,6 +56,10 @@ class Entry implements QueuedPacket {
   number = 0;
   /** Time of the transmission that is in flight, if any. */
   sentAt: number | undefined;
+  /** Value of `transmissionCount` after the last transmission. */
+  transmission = 0;
+  /** Whether a report has listed the last transmission as missing. If the packet still arrives, it was overtaken. */
+  wasMissing = false;
   losses = 0;
   /** Whether a report could answer more than one transmission. */
   isRepeated = false;
@@ -96,6 +100,8 @@ class Entry implements QueuedPacket {
 export class PacketSequence {
   /** Time of the neighbor's last report. */
   reportedAt = Number.NEGATIVE_INFINITY;
+  /** Number of transmissions so far. It orders the packets and checkpoints that are sent at the same time. */
+  transmissionCount = 0;
   private readonly queues = new Map<BulkPacket['kind'], Queue>();
   /** The packets that are in flight or lost, in ascending order of their numbers. */
   private readonly numbered = new Set<Entry>();
@@ -145,7 +151,7 @@ export class PacketSequence {
     for (const { number, sentAt, isRepeated } of this.numbered)
       if (number === last && sentAt !== undefined && !isRepeated)
         this.window.rtt.addSample(this.parts.context.now - sentAt);
-    this.onReport(received, Number.NEGATIVE_INFINITY);
+    this.onReport(received, Number.NEGATIVE_INFINITY, 0);
   }
 
   /** Queues a packet of `bytes` bytes, or returns undefined if there is no room. */
@@ -198,6 +204,8 @@ export class PacketSequence {
       if (entry === undefined || (entry.number === 0 && !this.assignNumber(entry))) break;
       entry.queue.unsent.shift();
       entry.sentAt = this.parts.context.now;
+      entry.transmission = ++this.transmissionCount;
+      entry.wasMissing = false;
       total += entry.bytes;
       this.parts.sendDirectly(withSequence(entry.packet, entry.number), this.peer);
       // The neighbor reports member records without a checkpoint.
@@ -217,15 +225,15 @@ export class PacketSequence {
     return true;
   }
 
-  /** Applies the report for a checkpoint that was sent at `askedAt`. */
-  onReport(received: readonly IdRange[], askedAt: number): void {
+  /** Applies the report for a checkpoint that was sent at `askedAt`, after `transmissionCount` packets. */
+  onReport(received: readonly IdRange[], askedAt: number, transmissionCount: number): void {
     let index = 0;
     this.reportedAt = this.parts.context.now;
     for (const entry of this.numbered) {
-      const { number, sentAt = Number.POSITIVE_INFINITY } = entry;
+      const { number, sentAt, transmission } = entry;
       while (index < received.length && (received[index] as IdRange).to <= number) index++;
       if (index < received.length && (received[index] as IdRange).from <= number) this.onReceived(entry);
-      else if (askedAt >= sentAt && this.window.confirmLoss(sentAt, askedAt)) this.onLost(entry, sentAt);
+      else if (sentAt !== undefined && transmission <= transmissionCount) this.onMissing(entry, sentAt, askedAt);
     }
   }
 
@@ -237,12 +245,15 @@ export class PacketSequence {
 
   private onReceived(entry: Entry): void {
     const { queue, sentAt, bytes } = entry;
+    this.window.rtt.hasSeenReordering ||= entry.wasMissing;
     if (sentAt === undefined) queue.unsent.splice(queue.unsent.indexOf(entry), 1);
-    else this.window.congestion.onAcknowledged(bytes, sentAt, this.reportedAt);
+    else this.window.congestion.onAcknowledged(bytes, sentAt);
     this.end(entry);
   }
 
-  private onLost(entry: Entry, sentAt: number): void {
+  private onMissing(entry: Entry, sentAt: number, askedAt: number): void {
+    entry.wasMissing = true;
+    if (!this.window.confirmLoss(sentAt, askedAt)) return;
     this.window.congestion.onLost(entry.bytes, sentAt, this.reportedAt);
     entry.sentAt = undefined;
     entry.isRepeated = true;

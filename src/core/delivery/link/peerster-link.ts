@@ -12,10 +12,12 @@
 //
 // Invariant: each byte in flight counts toward either `inFlightBytes` or the congestion controller's `bytesInFlight`.
 
-import { INITIAL_WINDOW_BYTES, RoundTripTime } from '../../peers/congestion.js';
+import { INITIAL_WINDOW_BYTES } from '../../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../../peers/neighbor.js';
+import type { SendSnapshot } from '../../peers/queue-limit.js';
+import { MAX_RESPONSE_DELAY_MS, RoundTripTime } from '../../peers/round-trip-time.js';
 import type { QueuedPacket } from '../../protocol/context.js';
-import { LIMITS } from '../../protocol/limits.js';
+import { LIMITS, STANDARD_BUNDLE_BYTES } from '../../protocol/limits.js';
 import {
   type BulkPacket,
   type Checkpoint,
@@ -38,7 +40,7 @@ import { SendWindow } from './send-window.js';
 
 /** Interval at which a rumor that is being read from disk is requested again, in milliseconds. */
 const DISK_RETRY_MS = 2;
-/** Time without any progress after which a cursor or the queue is abandoned, as a multiple of `ackTimeout`. */
+/** Time without traffic after which the link releases its queues and its window, as a multiple of `ackTimeout`. */
 const IDLE_TIMEOUT_FACTOR = 5;
 /** Bound on the number of a link's first checkpoint, which keeps the numbers short on the wire. */
 const MAX_FIRST_CHECKPOINT = 2 ** 20;
@@ -63,6 +65,9 @@ const RECENT_CHANGE_WINDOW_MS = 1_000;
  */
 const QUICK_RECORD_PROBES = 5;
 
+/** Number of probe timeouts in a row after which the path counts as interrupted or changed. */
+const SILENCE_PROBES = 3;
+
 /** The kinds of traffic that take turns in the window. */
 const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply'] as const;
 
@@ -70,6 +75,8 @@ interface UnansweredCheckpoint {
   readonly number: number;
   readonly sentAt: number;
   readonly listing: RumorListing;
+  readonly transmissionCount: number;
+  readonly snapshot: SendSnapshot | undefined;
 }
 
 /** The state that a link needs only while it has queued traffic. Most links of a large network never do. */
@@ -86,6 +93,8 @@ interface Traffic {
   isBacklogged: boolean;
   /** Number of probe timeouts since the last report. */
   probeCount: number;
+  /** Time at which a report has ended a long silence, or Infinity once a later checkpoint has been answered. */
+  resumedAt: number;
   /** Time of the last report, or of the last new traffic while no checkpoint was unanswered. */
   activeAt: number;
 }
@@ -93,8 +102,6 @@ interface Traffic {
 /** Sends to one Peerster neighbor under congestion control. */
 export class PeersterLink extends Link implements Timer {
   private traffic: Traffic | undefined;
-  /** Set once the link has queued traffic. For a member, the estimate is shared with `Neighbor.rtt`. */
-  private rtt: RoundTripTime | undefined;
   /** The event-loop iteration of the last rumor. The rumors of one iteration share datagrams. */
   private chargedIteration = -1;
   /** Number of the next checkpoint. It differs between links, so that a late report cannot match. */
@@ -106,6 +113,10 @@ export class PeersterLink extends Link implements Timer {
 
   private get neighbor(): Neighbor {
     return this.parts.peers.find(this.peer) as Neighbor;
+  }
+
+  private get rtt(): RoundTripTime | undefined {
+    return this.parts.peers.find(this.peer)?.rtt;
   }
 
   private get isValidated(): boolean {
@@ -122,8 +133,8 @@ export class PeersterLink extends Link implements Timer {
 
   private createTraffic(): Traffic {
     const { parts } = this;
-    this.rtt ??= this.neighbor.rtt ?? new RoundTripTime(parts.settings.initialRetransmitTimeout);
-    const window = new SendWindow(parts.context, this.rtt, this);
+    const rtt = (this.neighbor.rtt ??= new RoundTripTime(parts.settings.initialRetransmitTimeout));
+    const window = new SendWindow(parts.context, rtt, this);
     return {
       window,
       rumors: new RumorSequence(parts, this, window),
@@ -133,6 +144,7 @@ export class PeersterLink extends Link implements Timer {
       turn: 0,
       isBacklogged: false,
       probeCount: 0,
+      resumedAt: Number.POSITIVE_INFINITY,
       activeAt: 0,
     };
   }
@@ -140,6 +152,7 @@ export class PeersterLink extends Link implements Timer {
   override close(): void {
     super.close();
     if (this.traffic !== undefined) this.deactivate(this.traffic);
+    this.forgetEstimate();
   }
 
   /** Discards the queues and the window. The neighbor's next Status reveals which rumors it is still missing. */
@@ -147,8 +160,14 @@ export class PeersterLink extends Link implements Timer {
     this.parts.context.timers.disarm(this);
     this.traffic = undefined;
     packets.close();
-    // The path may change before the link is used again.
-    window.rtt.min = Number.POSITIVE_INFINITY;
+    // The path may change before the link is used again. Only keepalives would correct an estimate that is too long.
+    window.rtt.restart();
+    if (window.rtt.probeTimeout > this.parts.settings.ackTimeout) this.forgetEstimate();
+  }
+
+  private forgetEstimate(): void {
+    const neighbor = this.parts.peers.find(this.peer);
+    if (neighbor?.rtt !== undefined && !neighbor.is(NeighborFlag.linked)) neighbor.rtt = undefined;
   }
 
   // The rumors to send.
@@ -203,6 +222,8 @@ export class PeersterLink extends Link implements Timer {
     // A neighbor that has restarted without its data waits only briefly before it reuses its IDs (I5). The window may
     // be full of packets to its previous run, and the next probe would come too late.
     const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && status.scope.kind === 'all' && status.want.length === 0;
+    // The buffered rumors of its previous run must expire before it does so.
+    if (mayAwaitIds && this.neighbor.stream !== undefined) this.neighbor.stream = undefined;
     if (mayAwaitIds && this.traffic?.unanswered[0] !== undefined) this.recover(this.parts.context.now);
     if (behind.length === 0) return false;
     const { isValidated } = this;
@@ -211,11 +232,24 @@ export class PeersterLink extends Link implements Timer {
     for (const gap of isValidated ? gaps : gaps.slice(0, MAX_UNVALIDATED_GAPS)) {
       const { origin, from } = gap;
       this.nextIds[origin.slot] = from;
-      const mustQueue = isLarge || this.traffic?.rumors.queue.endOf(origin) || this.isServedByOthers(origin);
+      const mustQueue = isLarge || this.isRepairedByCursor(gap) || this.isServedByOthers(origin);
       if ((mustQueue || !this.fillGap(gap)) && isValidated)
         this.activate().rumors.queue.add(origin, from, origin.nextId, 'repair');
     }
     return gaps.length > 0;
+  }
+
+  /**
+   * Returns whether a gap must wait for a report. That is the case if its origin is queued, if its rumors have timed out
+   * while a report is due, or if an earlier report contradicts the Status, which may have been overtaken.
+   */
+  private isRepairedByCursor({ origin, from }: Gap): boolean {
+    const queue = this.traffic?.rumors.queue;
+    if (queue === undefined) return false;
+    if (queue.endOf(origin) > 0) return true;
+    const cursor = queue.cursors.get(origin);
+    if (cursor === undefined) return false;
+    return from < cursor.peerNextId || (!cursor.isDone && !this.flights.has(origin));
   }
 
   /**
@@ -234,8 +268,7 @@ export class PeersterLink extends Link implements Timer {
 
   /** Sends the rumors of a small gap at once, unless they are still in transit. Returns false if some have to wait. */
   private fillGap({ origin, from }: Gap): boolean {
-    const { context, settings } = this.parts;
-    const lostBefore = context.now - Math.min(settings.ackTimeout, Math.max(this.minTimeout, this.probeTimeout));
+    const lostBefore = this.parts.context.now - Math.min(this.ackTimeout, Math.max(this.minTimeout, this.probeTimeout));
     const flight = this.flights.get(origin);
     const { to } = sendableRange(this.parts, origin, from, this.peer);
     this.greet();
@@ -275,7 +308,9 @@ export class PeersterLink extends Link implements Timer {
     const bytes = this.parts.context.outbox.sizeOf(packet) + MAX_SEQUENCE_BYTES;
     if (!this.isValidated || bytes > LIMITS.datagramBytes) return super.enqueue(packet);
     const { packets, window, isBacklogged } = this.activate();
-    if (packet.kind === 'dataReply' && packet.more.length > 0 && bytes > window.congestion.window)
+    // Several blocks in one reply save CPU time, but they cannot be paced and are not retransmitted.
+    const allowsBatch = bytes <= window.congestion.window && window.rtt.isShortAndLossless(this.parts.context.now);
+    if (packet.kind === 'dataReply' && packet.more.length > 0 && !allowsBatch)
       return splitReply(packet).map((part) => this.enqueue(part))[0];
     const queued = packets.add(packet, bytes);
     if (!isBacklogged) packets.sendTurn(packet.kind);
@@ -325,18 +360,30 @@ export class PeersterLink extends Link implements Timer {
     const { traffic } = this;
     if (traffic === undefined) return;
     const { window, rumors, query } = traffic;
-    const abandonAt = traffic.activeAt + this.idleTimeout;
-    if (now >= abandonAt) return this.deactivate(traffic);
+    if (now >= this.findReleaseTime(traffic)) return this.deactivate(traffic);
     const sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= this.findProbeTime(traffic)) this.probe(traffic);
     if (this.needsCheckpoint(traffic)) this.sendCheckpoint();
     const askAt = Math.min(window.checkpointAt, rumors.queue.reportDueAt, this.findProbeTime(traffic));
-    timers.arm(this, Math.max(Math.min(abandonAt, sendAt, askAt), Math.floor(now) + 1));
+    timers.arm(this, Math.max(Math.min(this.findReleaseTime(traffic), sendAt, askAt), Math.floor(now) + 1));
   }
 
-  get idleTimeout(): number {
-    return IDLE_TIMEOUT_FACTOR * Math.max(this.parts.settings.ackTimeout, this.rtt?.smoothed ?? 0);
+  /** Returns the time at which an idle link releases its queues, or at which a busy link gives up on its neighbor. */
+  private findReleaseTime({ activeAt, unanswered, window, isBacklogged }: Traffic): number {
+    const isWaiting = unanswered.length > 0 || window.congestion.bytesInFlight > 0 || isBacklogged;
+    return activeAt + (isWaiting ? this.stallTimeout : IDLE_TIMEOUT_FACTOR * this.parts.settings.ackTimeout);
+  }
+
+  /** The path may have become much slower since it was last measured, so a link never gives up quickly. */
+  get stallTimeout(): number {
+    return Math.max(MAX_RESPONSE_DELAY_MS, IDLE_TIMEOUT_FACTOR * this.ackTimeout);
+  }
+
+  /** The `ackTimeout` setting, or the measured probe timeout if that is longer. */
+  override get ackTimeout(): number {
+    const { rtt } = this;
+    return Math.max(super.ackTimeout, rtt !== undefined && rtt.hasSample ? rtt.probeTimeout : 0);
   }
 
   /** Sends until the window, the disk or `MAX_FLUSH_BYTES` stops the link. Returns the time at which to continue. */
@@ -381,13 +428,15 @@ export class PeersterLink extends Link implements Timer {
     if (this.inFlightBytes > 0)
       for (const flight of this.flights.values()) rumors.adopt(flight, this.nextIdOf(flight.origin));
     this.inFlightBytes = 0;
-    window.onCheckpoint();
+    const snapshot = window.onCheckpoint();
     const number = this.nextNumber++;
     const listing = rumors.takeListing();
-    const { unresolved } = packets;
-    unanswered.push({ number, sentAt: now, listing });
+    const { unresolved, transmissionCount } = packets;
+    unanswered.push({ number, sentAt: now, listing, transmissionCount, snapshot });
+    const { entries } = listing;
+    const probeTimeout = Math.ceil(this.probeTimeout);
     outbox.send(
-      { kind: 'checkpoint', number, entries: listing.entries, ...(unresolved && { packets: [unresolved] }) },
+      { kind: 'checkpoint', number, entries, probeTimeout, ...(unresolved && { packets: [unresolved] }) },
       this.peer,
     );
   }
@@ -395,13 +444,17 @@ export class PeersterLink extends Link implements Timer {
   /** Time after which a checkpoint counts as unanswered, in milliseconds. */
   private get probeTimeout(): number {
     const { minRetransmitTimeout, initialRetransmitTimeout } = this.parts.settings;
-    return Math.max(minRetransmitTimeout, (this.rtt ?? this.neighbor.rtt)?.probeTimeout ?? initialRetransmitTimeout);
+    return Math.max(minRetransmitTimeout, this.rtt?.probeTimeout ?? initialRetransmitTimeout);
   }
 
-  /** Outside a cluster, the loss of a few rumors is left to the strategy and to anti-entropy, as in the course. */
+  /**
+   * Outside a cluster, the loss of a few small rumors is left to the strategy and to anti-entropy, as in the course. A
+   * path that may be slower than `ackTimeout` is measured first, because each Status would cause further copies.
+   */
   protected recoverAt(sentAt: number): number {
-    if (this.inFlightBytes === 0 || !(this.isBusy || this.neighbor.is(NeighborFlag.linked)) || !this.isValidated)
-      return Number.POSITIVE_INFINITY;
+    if (this.inFlightBytes === 0 || !this.isValidated) return Number.POSITIVE_INFINITY;
+    const mayBeSlow = !this.isSilent && (this.hasTimedOut || this.inFlightBytes > STANDARD_BUNDLE_BYTES);
+    if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.linked))) return Number.POSITIVE_INFINITY;
     const ackDelay = this.host.listener.ackDelayOf?.(this.peer) ?? 0;
     // Without load, a tree entry also waits for the neighbor's next batch.
     const batchDelay = ackDelay > 0 && !this.host.isLoaded ? this.parts.settings.treeUpdateInterval : 0;
@@ -417,17 +470,17 @@ export class PeersterLink extends Link implements Timer {
     const records = packets.recordsInFlight[0];
     const last = unanswered.at(-1) ?? records;
     if (last?.sentAt === undefined) return Number.POSITIVE_INFINITY;
-    const { ackTimeout } = this.parts.settings;
     const timeout = this.probeTimeout;
     const doublings = Math.max(0, probeCount - (records === undefined ? 0 : QUICK_RECORD_PROBES));
-    return last.sentAt + Math.min(timeout * 2 ** doublings, Math.max(timeout, ackTimeout));
+    return last.sentAt + Math.min(timeout * 2 ** doublings, Math.max(timeout, this.ackTimeout));
   }
 
   /** Requests another checkpoint. If its report arrives first, the earlier checkpoints or their reports were lost. */
   private probe(traffic: Traffic): void {
-    if (++traffic.probeCount > 2) traffic.window.congestion.onPersistentCongestion();
+    const { now } = this.parts.context;
+    if (++traffic.probeCount >= SILENCE_PROBES) traffic.window.congestion.onPersistentCongestion(now);
     traffic.packets.repeatRecords();
-    traffic.window.requestCheckpoint(this.parts.context.now);
+    traffic.window.requestCheckpoint(now);
   }
 
   // Reports.
@@ -437,25 +490,33 @@ export class PeersterLink extends Link implements Timer {
     if (traffic === undefined) return;
     if (isRecordReport(report)) traffic.packets.onRecordReport(report.packets ?? []);
     else if (!this.resolveCheckpoint(report, traffic)) return;
+    if (traffic.probeCount >= SILENCE_PROBES) traffic.resumedAt = this.parts.context.now;
     traffic.probeCount = 0;
     traffic.activeAt = this.parts.context.now;
-    // If this link is older than the member's handshake, its estimate replaces the estimate from the handshake.
-    if (this.neighbor.is(NeighborFlag.linked)) this.neighbor.rtt = traffic.window.rtt;
+    // The neighbor's record loses its estimate if a member's link ends.
+    this.neighbor.rtt = traffic.window.rtt;
     this.host.wake(this);
   }
 
   /** Applies a report to the data that its checkpoint listed. Returns false if it matches no unanswered checkpoint. */
-  private resolveCheckpoint(report: Checkpoint, { window, rumors, packets, unanswered }: Traffic): boolean {
+  private resolveCheckpoint(report: Checkpoint, traffic: Traffic): boolean {
     const { now } = this.parts.context;
+    const { window, rumors, packets, unanswered } = traffic;
     const index = unanswered.findIndex(({ number }) => number === report.number);
     const checkpoint = unanswered[index];
     // A report has one entry for each entry of its checkpoint, in the same order.
     if (checkpoint?.listing.entries.length !== report.entries.length) return false;
+    // The samples from a silence may have measured a pause of the neighbor (RFC 9002, section 5.2).
+    if (checkpoint.sentAt >= traffic.resumedAt) {
+      window.rtt.restart();
+      traffic.resumedAt = Number.POSITIVE_INFINITY;
+    }
     window.rtt.addSample(now - checkpoint.sentAt);
+    if (checkpoint.snapshot !== undefined) window.congestion.onSnapshotReported(checkpoint.snapshot, now);
     this.isSilent = false;
     this.onHeard(now);
     for (const overtaken of unanswered.splice(0, index + 1).slice(0, -1)) rumors.onUnanswered(overtaken.listing);
-    packets.onReport(report.packets ?? [], checkpoint.sentAt);
+    packets.onReport(report.packets ?? [], checkpoint.sentAt, checkpoint.transmissionCount);
     rumors.onReport(checkpoint.listing, report.entries, checkpoint.sentAt);
     return true;
   }

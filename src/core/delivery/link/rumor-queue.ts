@@ -40,7 +40,10 @@ export class RumorQueue {
   /** Whether a cursor may send rumors that are older than the current slice. */
   private mustRewind = false;
 
-  constructor(private readonly parts: NodeComponents) {
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly link: { readonly ackTimeout: number },
+  ) {
     this.order = new LogOrder(parts.rumors);
   }
 
@@ -55,20 +58,22 @@ export class RumorQueue {
       this.hasChanged = true;
     }
     const range = this.waiting.get(origin);
-    if (range !== undefined && range.position >= 0 && this.order.mayOvertake(origin, range.from, range.to))
-      this.open(origin, from);
+    if (range === undefined || range.position < 0 || this.cursors.size >= MAX_CURSORS) return;
+    if (this.order.mayOvertake(origin, range.from, range.to)) this.open(origin, from);
   }
 
   private extend(cursor: Cursor, from: number, to: number, cause: SendCause): void {
-    const { context, settings } = this.parts;
+    const { context } = this.parts;
     if (cursor.isDone) {
-      // Only a Status can show that the neighbor has fewer rumors than it reported earlier.
+      // Only a Status can show that the neighbor has fewer rumors than it reported earlier. The Status may also have
+      // been overtaken by that report, so the cursor asks again before it sends.
+      if (cause === 'repair' && from < cursor.peerNextId) cursor.grantedUntil = Number.NEGATIVE_INFINITY;
       cursor.next = cursor.peerNextId = cause === 'repair' ? from : Math.max(from, cursor.peerNextId);
       cursor.progressAt = context.now;
       cursor.isHistory = cause !== 'push';
     } else if (cause !== 'repair' && !cursor.hasUnsent) cursor.next = Math.max(cursor.next, from);
     if (cause === 'push' && cursor.pauses === 0 && !cursor.isHistory)
-      cursor.grantedUntil = context.now + settings.ackTimeout;
+      cursor.grantedUntil = Math.max(cursor.grantedUntil, context.now + this.link.ackTimeout);
     cursor.isStream = true;
     cursor.end = Math.max(cursor.end, to);
     this.refresh(cursor);
@@ -194,12 +199,12 @@ export class RumorQueue {
    * the origins that another node is supplying, so that it does not get far ahead of that node.
    */
   private advanceOrder(): void {
-    const { context, settings } = this.parts;
+    const { context } = this.parts;
     const unsent = [...this.cursors.values()].filter((cursor) => cursor.hasUnsent && cursor.position >= 0);
     const isActive = ({ pauses, grantedUntil }: Cursor): boolean => pauses === 0 || context.now < grantedUntil;
     const isBusy = unsent.some((cursor) => cursor.hasSent && isActive(cursor));
     const positions = unsent
-      .filter((cursor) => isActive(cursor) || (!isBusy && context.now - cursor.progressAt < 2 * settings.ackTimeout))
+      .filter((cursor) => isActive(cursor) || (!isBusy && context.now - cursor.progressAt < 2 * this.link.ackTimeout))
       .map((cursor) => (isActive(cursor) ? cursor.position : this.order.leadOver(cursor.position)));
     if (this.cursors.size < MAX_CURSORS) for (const { position } of this.waiting.values()) positions.push(position);
     this.order.advance(positions);

@@ -61,7 +61,8 @@ interface RumorLink {
   readonly peer: Peer;
   readonly flights: ReadonlyMap<Origin, Flight>;
   /** Time without progress after which an origin is abandoned, in milliseconds. */
-  readonly idleTimeout: number;
+  readonly stallTimeout: number;
+  readonly ackTimeout: number;
   /** Sends a rumor that has no grant, unless it is still in transit. */
   sendUngranted(origin: Origin, rumor: Rumor): void;
   charge(rumor: Rumor): number;
@@ -86,7 +87,7 @@ export class RumorSequence {
     private readonly link: RumorLink,
     private readonly window: SendWindow,
   ) {
-    this.queue = new RumorQueue(parts);
+    this.queue = new RumorQueue(parts, link);
   }
 
   /** Queues an origin's rumors from `id` on, whatever the neighbor's next ID is. */
@@ -289,7 +290,7 @@ export class RumorSequence {
     const sizeOf = ({ from, to }: IdRange): number => Math.floor((bytes * (to - from)) / (span.to - span.from));
     const missingBytes = missing.reduce((sum, range) => sum + sizeOf(range), 0);
     cursor.spans.delete(span);
-    if (bytes > missingBytes) congestion.onAcknowledged(bytes - missingBytes, sentAt, now);
+    if (bytes > missingBytes) congestion.onAcknowledged(bytes - missingBytes, sentAt);
     if (missing.length === 0) rtt.hasSeenReordering ||= span.wasMissing === true;
     else if (this.window.confirmLoss(sentAt, askedAt)) {
       cursor.lost = mergeRanges([...cursor.lost, ...missing]);
@@ -300,8 +301,7 @@ export class RumorSequence {
 
   /** Moves a cursor to the neighbor's next ID, and applies the grant or refusal. */
   private update(cursor: Cursor, { nextId, isRefused }: CheckpointEntry): void {
-    const { context, settings } = this.parts;
-    const { now } = context;
+    const { now } = this.parts.context;
     const { origin, peerNextId } = cursor;
     if (nextId !== peerNextId || this.queue.isAhead(cursor)) cursor.progressAt = now;
     // The neighbor is missing more than the rumors that this link has just sent.
@@ -317,13 +317,13 @@ export class RumorSequence {
       .map(({ from, to }) => ({ from: Math.max(from, nextId), to: Math.min(to, origin.nextId) }))
       .filter(({ from, to }) => from < to);
     if (nextId < sendable.from) offerHistory(this.parts, [{ origin, from: nextId }], this.link.peer);
-    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.link.idleTimeout))
+    if (nextId < sendable.from || (!cursor.isDone && now - cursor.progressAt > this.link.stallTimeout))
       return this.removeCursor(origin);
     // A cursor that has only asked about rumors in flight needed no grant, so a refusal must not delay the next burst.
     const neededGrant = cursor.isHistory || cursor.hasSent || !cursor.isDone;
     if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
-      cursor.grantedUntil = now + settings.ackTimeout + this.parts.peers.lagOf(this.link.peer);
+      cursor.grantedUntil = now + this.link.ackTimeout + this.parts.peers.lagOf(this.link.peer);
       if (nextId < cursor.next) this.askAboutHole(cursor);
     }
     this.queue.refresh(cursor);

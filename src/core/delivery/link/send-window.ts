@@ -1,9 +1,11 @@
 // The congestion window of a `PeersterLink`, which all of its traffic shares.
 
-import { CongestionController, type RoundTripTime } from '../../peers/congestion.js';
+import { CongestionController } from '../../peers/congestion.js';
+import type { SendSnapshot } from '../../peers/queue-limit.js';
+import type { RoundTripTime } from '../../peers/round-trip-time.js';
 import type { Context } from '../../protocol/context.js';
 
-/** Minimum number of bytes between two checkpoints. With a large window, there are up to four per window. */
+/** Minimum number of bytes between two checkpoints, unless that would leave fewer than two per window. */
 const MIN_CHECKPOINT_BYTES = 6_000;
 /** Minimum time after which a checkpoint follows data that does not fill the window, in milliseconds. */
 export const CHECKPOINT_DELAY_MS = 20;
@@ -23,6 +25,7 @@ export class SendWindow {
   checkpointAt = Number.POSITIVE_INFINITY;
   /** Number of bytes that have been sent since the last checkpoint. */
   unlistedBytes = 0;
+  private lastSentAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly context: Context,
@@ -50,7 +53,9 @@ export class SendWindow {
     const { now } = this.context;
     this.congestion.onSent(bytes, now);
     this.unlistedBytes += bytes;
-    const isDue = this.unlistedBytes >= Math.max(MIN_CHECKPOINT_BYTES, this.congestion.window / 4);
+    this.lastSentAt = now;
+    const { window } = this.congestion;
+    const isDue = this.unlistedBytes >= Math.max(Math.min(MIN_CHECKPOINT_BYTES, window / 2), window / 4);
     this.requestCheckpoint(isDue ? now : now + Math.max(CHECKPOINT_DELAY_MS, this.rtt.smoothed / 2));
     // One checkpoint per flush is cheaper, but a lossy path needs finer feedback.
     if (isDue && !this.rtt.isLossless(now)) this.link.sendCheckpoint();
@@ -61,9 +66,13 @@ export class SendWindow {
     this.checkpointAt = Math.min(this.checkpointAt, time);
   }
 
-  onCheckpoint(): void {
+  /** Records a checkpoint. Returns a snapshot if the checkpoint follows its data closely enough to meet the same queue. */
+  onCheckpoint(): SendSnapshot | undefined {
+    const { now } = this.context;
+    const followsData = this.unlistedBytes > 0 && now - this.lastSentAt <= CHECKPOINT_DELAY_MS;
     this.unlistedBytes = 0;
     this.checkpointAt = Number.POSITIVE_INFINITY;
+    return followsData ? this.congestion.takeSnapshot(this.lastSentAt, now) : undefined;
   }
 
   /**

@@ -952,6 +952,13 @@ export interface Checkpoint {
    * received numbers among them.
    */
   packets: IdRange[];
+  /**
+   * In a checkpoint, the time for which the sender waits for a report, in milliseconds. The receiver does not measure
+   * the path, so it derives its own timeouts from this value.
+   */
+  probeTimeout?:
+    | number
+    | undefined;
   /** A query about what the receiver has received and saved, or the answer. If this field is set, `entries` is empty. */
   progress: ProgressMessage | undefined;
 }
@@ -6049,7 +6056,7 @@ export const PathProbe: MessageFns<PathProbe> = {
 };
 
 function createBaseCheckpoint(): Checkpoint {
-  return { number: undefined, entries: [], packets: [], progress: undefined };
+  return { number: undefined, entries: [], packets: [], probeTimeout: undefined, progress: undefined };
 }
 
 export const Checkpoint: MessageFns<Checkpoint> = {
@@ -6065,6 +6072,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     }
     for (const v of message.packets) {
       IdRange.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.probeTimeout !== undefined) {
+      writer.uint32(32).uint32(message.probeTimeout);
     }
     if (message.progress !== undefined) {
       ProgressMessage.encode(message.progress, writer.uint32(66).fork()).join();
@@ -6109,6 +6119,14 @@ export const Checkpoint: MessageFns<Checkpoint> = {
             message.packets.push(IdRange.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.probeTimeout = reader.uint32();
+            continue;
+          }
           case 8: {
             if (tag !== 66) {
               break;
@@ -6136,6 +6154,11 @@ export const Checkpoint: MessageFns<Checkpoint> = {
         ? object.entries.map((e: any) => CheckpointEntry.fromJSON(e))
         : [],
       packets: globalThis.Array.isArray(object?.packets) ? object.packets.map((e: any) => IdRange.fromJSON(e)) : [],
+      probeTimeout: isSet(object.probeTimeout)
+        ? globalThis.Number(object.probeTimeout)
+        : isSet(object.probe_timeout)
+        ? globalThis.Number(object.probe_timeout)
+        : undefined,
       progress: isSet(object.progress) ? ProgressMessage.fromJSON(object.progress) : undefined,
     };
   },
@@ -6151,6 +6174,9 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     if (message.packets?.length) {
       obj.packets = message.packets.map((e) => IdRange.toJSON(e));
     }
+    if (message.probeTimeout !== undefined) {
+      obj.probeTimeout = Math.round(message.probeTimeout);
+    }
     if (message.progress !== undefined) {
       obj.progress = ProgressMessage.toJSON(message.progress);
     }
@@ -6165,6 +6191,7 @@ export const Checkpoint: MessageFns<Checkpoint> = {
     message.number = (object.number !== undefined && object.number !== null) ? BigInt(object.number) : undefined;
     message.entries = object.entries?.map((e) => CheckpointEntry.fromPartial(e)) || [];
     message.packets = object.packets?.map((e) => IdRange.fromPartial(e)) || [];
+    message.probeTimeout = object.probeTimeout ?? undefined;
     message.progress = (object.progress !== undefined && object.progress !== null)
       ? ProgressMessage.fromPartial(object.progress)
       : undefined;

@@ -417,7 +417,7 @@ class NodeServiceStub:
     - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
     - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
     - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
-    - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+    - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
     - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
     - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
     """
@@ -877,7 +877,7 @@ class NodeServiceAsyncStub:
     - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
     - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
     - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
-    - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+    - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
     - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
     - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
     """
@@ -1377,7 +1377,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
         - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
         - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
-        - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+        - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived for at least the `downloadIdleTimeout` setting.
         - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
         - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
         """

@@ -1,0 +1,108 @@
+// Keeps a sender from filling a deep queue, in which keepalives and new messages would wait for seconds.
+//
+// The limit follows the path model of BBR (Cardwell et al. 2016, "BBR: Congestion-based congestion control"). The bytes
+// in flight may not exceed the bottleneck rate times the base delay, plus a short queue. BBR's filters and
+// states keep other delay from counting as this sender's queue:
+//
+// - The rate is the maximum of the recent samples, so one quick report outweighs several slow reports.
+// - While there is no queue, the window may double in each round trip (Startup).
+// - If the limit holds the sender back, the sender drains its queue and measures the base delay again (ProbeRTT). The
+//   delay that remains belongs to the path.
+//
+// Unlike in BBR, only the average of the recent samples lowers the base delay between two probes, and a single sample
+// does not. On a path with jitter, the lowest sample is far below the time for which data usually stays in flight.
+//
+// Times are monotonic milliseconds, and sizes are bytes.
+
+/** Number of bytes that may always be in flight: four datagrams. */
+export const MIN_FLIGHT_BYTES = 4_800;
+/** Queuing delay that a sender may cause, unless its path is very long. */
+const MIN_TARGET_DELAY_MS = 100;
+/** Number of samples in the filters. There are about four per round trip. */
+const FILTER_SAMPLES = 8;
+/** Number of round trips between two measurements of the base delay, each of which leaves the path idle for one. */
+const PROBE_INTERVAL_ROUND_TRIPS = 16;
+/** Upper bound of an unknown base delay. A longer first sample may be the initial window on a slow path. */
+const MAX_INITIAL_BASE_MS = 1_000;
+
+/** The state of the sender when it sent a checkpoint right behind its data. */
+export interface SendSnapshot {
+  /** The times at which the checkpoint and the last data were sent. */
+  readonly sentAt: number;
+  readonly dataSentAt: number;
+  /** Number of bytes in flight, and the number that was allowed. */
+  readonly bytes: number;
+  readonly window: number;
+}
+
+interface Sample extends SendSnapshot {
+  /** The round-trip time of the checkpoint. */
+  delay: number;
+}
+
+/** The limit on the bytes in flight to one neighbor. */
+export class QueueLimit {
+  maxBytes = Number.POSITIVE_INFINITY;
+  /** The round-trip time without this sender's queue. */
+  baseDelay: number;
+  private readonly samples: Sample[] = [];
+  /** Time since which the queue is being drained, or Infinity. */
+  private probingSince = Number.POSITIVE_INFINITY;
+  private nextProbeAt = Number.NEGATIVE_INFINITY;
+
+  /** @param knownDelay The round-trip time that was measured while the link was idle, or 0. */
+  constructor(knownDelay = 0) {
+    this.baseDelay = Math.max(MAX_INITIAL_BASE_MS, knownDelay);
+  }
+
+  /** Whether the recent samples have exceeded the base delay by a quarter on average. */
+  get hasQueue(): boolean {
+    return this.averageDelay > 1.25 * this.baseDelay;
+  }
+
+  private get averageDelay(): number {
+    return this.samples.reduce((sum, { delay }) => sum + delay, 0) / Math.max(1, this.samples.length);
+  }
+
+  /** On a very long path, the transmission time of one burst must not count as a queue. */
+  private get targetDelay(): number {
+    return Math.max(MIN_TARGET_DELAY_MS, this.baseDelay / 8);
+  }
+
+  private get queuingDelay(): number {
+    return Math.min(...this.samples.map(({ delay }) => delay)) - this.baseDelay;
+  }
+
+  /** Records that data is waiting because of the limit, and starts a probe if one is due. */
+  onLimited(now: number): void {
+    if (now < this.nextProbeAt || this.queuingDelay < this.targetDelay / 2) return;
+    this.probingSince = now;
+    this.nextProbeAt = Number.POSITIVE_INFINITY;
+    this.maxBytes = MIN_FLIGHT_BYTES;
+  }
+
+  /** Updates the limit when the report for a checkpoint arrives. */
+  addSample(snapshot: SendSnapshot, now: number): void {
+    const { samples } = this;
+    const delay = now - snapshot.sentAt;
+    if (samples.push({ ...snapshot, delay }) > FILTER_SAMPLES) samples.shift();
+    // During a probe, data is sent only after the queue has drained.
+    if (snapshot.dataSentAt > this.probingSince) this.endProbe(delay, now);
+    if (Number.isFinite(this.probingSince)) return;
+    this.baseDelay = Math.min(this.baseDelay, this.averageDelay);
+    this.maxBytes = Math.max(MIN_FLIGHT_BYTES, ...samples.map((sample) => this.limitOf(sample)));
+  }
+
+  private endProbe(delay: number, now: number): void {
+    this.baseDelay = delay;
+    // Samples from a shorter path must not lower the new base delay.
+    for (const sample of this.samples) sample.delay = Math.max(sample.delay, delay);
+    this.probingSince = Number.POSITIVE_INFINITY;
+    this.nextProbeAt = now + PROBE_INTERVAL_ROUND_TRIPS * (delay + this.targetDelay);
+  }
+
+  private limitOf({ bytes, window, delay }: Sample): number {
+    if (delay - this.baseDelay < this.targetDelay / 2) return 2 * window;
+    return (bytes / delay) * (this.baseDelay + this.targetDelay);
+  }
+}
