@@ -10,7 +10,7 @@ import { runVitest } from '../lib/run-step.mjs';
 
 const DIR = 'test/simulation';
 /** Tests that generate a whole network from each seed. */
-const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads', 'swarm'];
+const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads', 'swarm', 'paths'];
 
 const { values } = parseArgs({
   options: {
