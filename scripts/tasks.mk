@@ -51,7 +51,7 @@ verify-mutants:
 
 ## Runs the randomized network simulations with 1,000 seeds each, or replays one seed.
 ## Duration: minutes
-## ARGS: [--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|swarm]
+## ARGS: [--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|swarm|paths]
 verify-simulation:
 	@node scripts/verify/simulation.mjs $(ARGS)
 
@@ -63,9 +63,9 @@ verify-membership:
 	@node scripts/verify/membership.mjs $(ARGS)
 
 ## Checks failure detection, key rotation, congestion control, idle traffic and a chain of hosts with real processes.
-## Duration: 5 minutes
+## Duration: 6 minutes
 ## Requires: Linux with user namespaces, iproute2
-## ARGS: [--runs=1] [failure] [rotation] [burst] [joiner] [idle] [chain]
+## ARGS: [--runs=1] [failure] [rotation] [burst] [joiner] [jitter] [idle] [chain]
 verify-real-clusters:
 	@node scripts/verify/real-clusters/main.mjs $(ARGS)
 

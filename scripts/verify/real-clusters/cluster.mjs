@@ -12,7 +12,9 @@ import { promisify } from 'node:util';
 
 const DIST = new URL('../../../dist/', import.meta.url);
 /** @type {typeof import('../../../clients/typescript/src/index.js')} */
-const { Node } = await import(new URL('client.js', DIST).href);
+const { faults, Node } = await import(new URL('client.js', DIST).href);
+/** @type {typeof import('../../../clients/typescript/src/testing/index.js')} */
+const { startNetwork } = await import(new URL('testing.js', DIST).href);
 
 /** Maximum time to wait for an expected event, in milliseconds. Far longer than either system needs. */
 const TIMEOUT_MS = 30_000;
@@ -177,6 +179,20 @@ export async function startCluster(system, hosts, options) {
   if (!(await waitFor(() => countUnknownMembers(members) === 0)))
     throw new Error(`the cluster did not form:\n${members.map(({ log }) => log).join('\n')}`);
   return members;
+}
+
+/**
+ * Starts two Peerster processes in the default mode, `n1` and `n2`, on a link that delays each datagram by a uniformly
+ * distributed time. The UDP proxy of the `processes` engine adds the delay, because not every kernel has netem.
+ *
+ * @param {number} minDelayMs
+ * @param {number} maxDelayMs
+ */
+export async function startDelayedPair(minDelayMs, maxDelayMs) {
+  // The minimum delay must apply from the first datagram on. Otherwise, the nodes would also see a step in the delay.
+  const network = await startNetwork({ engine: 'processes', topology: 'line', nodes: 2, delay: minDelayMs });
+  if (maxDelayMs > minDelayMs) await network.addFaults(faults.delay(0, { maxDelay: maxDelayMs - minDelayMs }));
+  return network;
 }
 
 /** Counts the pairs of members in which the first has never reported the second. */

@@ -24,6 +24,14 @@ const REQUIREMENTS = {
   rotation: { ...ALL_DELIVERED, ...NO_FALSE_FAILURE },
   burst: USES_THE_LINK,
   joiner: USES_THE_LINK,
+  jitter: {
+    // A slow baseline would make the next requirement meaningless.
+    'the transfer with a constant delay takes at most 15 s': ({ constantDelaySeconds }) =>
+      (constantDelaySeconds ?? Infinity) <= 15,
+    'the transfer with jitter takes at most 3 times as long': ({ seconds, constantDelaySeconds }) =>
+      (seconds ?? Infinity) <= 3 * (constantDelaySeconds ?? 0),
+    'at most 1.5 times the payload bytes are sent with jitter': ({ byteRatio }) => byteRatio <= 1.5,
+  },
   idle: { 'an idle member sends at most 800 bytes per second': ({ bytesPerSecond }) => bytesPerSecond <= 800 },
   chain: { ...NO_FALSE_FAILURE, 'every member lists all the others': ({ unknownMembers }) => unknownMembers === 0 },
 };

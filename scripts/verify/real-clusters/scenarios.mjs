@@ -4,7 +4,15 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { countUnknownMembers, createKey, PeersterMember, startCluster, startMembers, waitFor } from './cluster.mjs';
+import {
+  countUnknownMembers,
+  createKey,
+  PeersterMember,
+  startCluster,
+  startDelayedPair,
+  startMembers,
+  waitFor,
+} from './cluster.mjs';
 
 const LOOPBACK_HOSTS = Array.from({ length: 12 }, () => ({ ip: '127.0.0.1' }));
 /** Time for a cluster to finish choosing neighbors and retransmitting, in milliseconds. */
@@ -21,6 +29,8 @@ const MAX_TRANSFER_MS = 60_000;
 const MESSAGE_HEADER_BYTES = 36;
 /** Size of a full frame with its Ethernet, IP, UDP and encryption headers, divided by the size of its messages. */
 const DATAGRAM_OVERHEAD = 1.05;
+/** The range of the one-way delay on the link with jitter, in milliseconds. */
+const JITTER_MS = { min: 50, max: 300 };
 
 const SCENARIOS = {
   /** Kills the only seed while every other member publishes a message, and then stops another member gracefully. */
@@ -85,6 +95,22 @@ const SCENARIOS = {
       await joiner.started;
       return joiner;
     });
+  },
+
+  /**
+   * Publishes 1 MB in messages of 500 bytes across a link with jitter, and across a link whose delay is constant at the
+   * jitter's maximum. The transfers run concurrently, so that the machine's load affects them alike. Peerster only.
+   */
+  async jitter() {
+    const { min, max } = JITTER_MS;
+    const networks = [await startDelayedPair(min, max), await startDelayedPair(max, max)];
+    for (const network of networks) await network.node('n1').send('hello');
+    await sleep(SETTLE_MS);
+    const transfer = { count: 2_000, messageBytes: 500 };
+    const [varying, constant] = await Promise.all(networks.map((network) => measureDelayedTransfer(network, transfer)));
+    // Closing a network removes its temporary directories.
+    await Promise.all(networks.map((network) => network.close()));
+    return { ...varying, constantDelaySeconds: constant.seconds, constantDelayByteRatio: constant.byteRatio };
   },
 
   /** Counts the failure reports among healthy hosts that each reach only the previous and the next host. */
@@ -184,6 +210,28 @@ async function measureTransfer({ count, messageBytes, megabitsPerSecond }, prepa
     idealSeconds: (8 * necessaryBytes) / (megabitsPerSecond * 1e6),
     seconds,
     byteRatio: (bytes * (1 + drops / packets)) / necessaryBytes,
+  };
+}
+
+/**
+ * Measures the time until `n2` has all messages that `n1` publishes, or null after a timeout. The byte ratio is the
+ * size of the datagrams of both nodes, without IP and UDP headers, divided by the size of the messages' payloads.
+ */
+async function measureDelayedTransfer(network, transfer) {
+  const { count, messageBytes } = transfer;
+  const [publisher, receiver] = network.nodes;
+  const countMessages = async (node) => Math.max(0, ...Object.values(await node.versionVector()));
+  const countBytes = async () =>
+    (await network.report()).report.packets.reduce((sum, { totalBytes }) => sum + Number(totalBytes), 0);
+  const lastId = (await countMessages(publisher)) + count;
+  const isComplete = async () => (await countMessages(receiver)) >= lastId;
+  const bytesBefore = await countBytes();
+  const startedAt = performance.now();
+  await publishAll({ client: publisher }, transfer);
+  while (!(await isComplete()) && performance.now() - startedAt < MAX_TRANSFER_MS) await sleep(50);
+  return {
+    seconds: (await isComplete()) ? (performance.now() - startedAt) / 1_000 : null,
+    byteRatio: ((await countBytes()) - bytesBefore) / (count * messageBytes),
   };
 }
 
