@@ -7,7 +7,9 @@ import { EVENT_KINDS } from './cluster/report.js';
 import { type SwarmResult, simulateSwarm } from './cluster/swarm.js';
 
 /** The seeds that run by default. Together, they must exercise every feature and every kind of event. */
-const SAMPLE = [17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 500559];
+const SAMPLE = [
+  17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 500559, 2000010, 3000215,
+];
 /** The part of the sample that draws the default mode. */
 const DEFAULT_MODE_SAMPLE = [163, 244, 321, 472, 922, 3866, 500035];
 /** The part of the sample that draws jitter or delay steps: two clusters, then three runs in the default mode. */

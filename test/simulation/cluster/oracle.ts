@@ -430,8 +430,9 @@ export class Oracle {
       message.isAcknowledged && !others.some((other) => hasPassed(other, message));
     const retained = this.listRetained(node).map(({ message }) => message);
     const stranded = retained.filter(isStranded);
-    // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently.
-    const unseen = log.entries
+    // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently. Retention
+    // on a disk has already logged a warning about it.
+    const unseen = (this.features.has('disks') ? [] : log.entries)
       .flatMap(({ message }) => message ?? [])
       .filter((message) => message.receivedAt.size === 1 && !this.mayExpire(message) && isStranded(message));
     if (reportedCount < Math.max(stranded.length, Math.min(1, unseen.length)))
@@ -468,9 +469,17 @@ export class Oracle {
         newest.set(message.epoch, message);
     return [...newest.values()].flatMap((message) =>
       survivors
-        .filter((node) => !hasPassed(this.logOf(node), message))
+        .filter((node) => !hasPassed(this.logOf(node), message) && !this.isHiddenFrom(node, message))
         .map((node) => `n${node} has neither a copy of nor a gap for ${describe(message)}`),
     );
+  }
+
+  /** A node with `joinHistory` does not look for a silent origin that all of its neighbors have removed (T18). */
+  private isHiddenFrom(node: number, message: Message): boolean {
+    if (!this.logOf(node).mayDecline || !this.mayExpire(message)) return false;
+    const hasOrigin = (other: number): boolean =>
+      this.network.vector(other).some(({ identifier }) => toEpochName(identifier).epoch === message.epoch);
+    return ![...this.network.neighbors(node)].some(hasOrigin);
   }
 
   /** Runs the checks that need the whole run. */
