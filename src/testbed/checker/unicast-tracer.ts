@@ -326,11 +326,16 @@ function isRepeatedBy(first: Hop, hop: Hop): boolean {
 /** Returns the hops of a packet after it has been sent over `hop`. */
 function withHop(hops: readonly Hop[], hop: Hop): readonly Hop[] {
   const isRetransmission = hops.some((earlier) => isRepeatedBy(earlier, hop));
+  const isSameHop = ({ from, to, hopLimit }: Hop): boolean =>
+    from === hop.from && to === hop.to && hopLimit === hop.hopLimit;
+  // A relay forwards no retransmission while its link still has the first copy, so the loss of that copy is the cause.
+  const wasLostLater = hops.some(({ hopLimit, fate }) => hopLimit < hop.hopLimit && fate !== 'received');
+  if (wasLostLater && hops.some((earlier) => isSameHop(earlier) && earlier.fate === 'received')) return hops;
   const kept = isRetransmission
     ? hops.filter(({ hopLimit, sentAt }) => hopLimit > hop.hopLimit || sentAt >= hop.sentAt)
     : hops;
   // If a fault duplicated the packet, keep the copy that was not lost.
-  const copy = kept.find(({ from, to, hopLimit }) => from === hop.from && to === hop.to && hopLimit === hop.hopLimit);
+  const copy = kept.find(isSameHop);
   if (copy !== undefined && copy.fate !== 'dropped') return kept;
   return [...kept.filter((each) => each !== copy).slice(0, MAX_HOPS - 1), hop];
 }
