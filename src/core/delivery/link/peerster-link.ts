@@ -309,7 +309,8 @@ export class PeersterLink extends Link implements Timer {
     if (!this.isValidated || bytes > LIMITS.datagramBytes) return super.enqueue(packet);
     const { packets, window, isBacklogged } = this.activate();
     // Several blocks in one reply save CPU time, but they cannot be paced and are not retransmitted.
-    const allowsBatch = bytes <= window.congestion.window && window.rtt.isShortAndLossless(this.parts.context.now);
+    const allowsBurst = bytes <= INITIAL_WINDOW_BYTES || window.rtt.isShortAndLossless(this.parts.context.now);
+    const allowsBatch = allowsBurst && bytes <= window.congestion.window;
     if (packet.kind === 'dataReply' && packet.more.length > 0 && !allowsBatch)
       return splitReply(packet).map((part) => this.enqueue(part))[0];
     const queued = packets.add(packet, bytes);
