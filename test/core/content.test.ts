@@ -1,7 +1,12 @@
 // Tests topics and binary payloads in the codec, the core and the log (T11 to T13 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { createContent, toPublicContent } from '../../src/core/protocol/content.js';
+import {
+  createBinaryContents,
+  createContent,
+  NO_ATTRIBUTES,
+  toPublicContent,
+} from '../../src/core/protocol/content.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { type MessageRumor, rumor } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
@@ -112,4 +117,13 @@ describe('the topic index of the log', () => {
     expect(log.seek(2, { topic: 'rare' })).toBe(4);
     expect(() => log.at(log.seek(0, { topic: 'rare' }) as number)).toThrow('no longer in the log');
   });
+});
+
+test('createBinaryContents copies the payloads into shared buffers of at most 16 KiB', () => {
+  const payloads = Array.from({ length: 400 }, (_, index) => new Uint8Array((index * 997) % 8_193).fill(index));
+  const copies = createBinaryContents(payloads, NO_ATTRIBUTES).map(({ payload }) => payload as Uint8Array);
+  expect(copies.map((copy, index) => Buffer.compare(copy, payloads[index] as Uint8Array))).toEqual(Array(400).fill(0));
+  const buffers = new Set(copies.map(({ buffer }) => buffer));
+  expect(buffers.size).toBeLessThan(200);
+  expect(Math.max(...Array.from(buffers, ({ byteLength }) => byteLength))).toBeLessThanOrEqual(16_384);
 });

@@ -9,7 +9,13 @@ import { rangeDigest } from '../../core/delivery/progress-reporter.js';
 import type { ReplicaRequest } from '../../core/delivery/progress-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node } from '../../core/node.js';
-import { type Content, contentKey, createContent, pickAttributes } from '../../core/protocol/content.js';
+import {
+  type Content,
+  contentKey,
+  createBinaryContents,
+  createContent,
+  pickAttributes,
+} from '../../core/protocol/content.js';
 import { joinOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
@@ -268,7 +274,8 @@ function readBatch(request: BatchSendMessagesRequest, isInCluster: boolean): rea
       `the batch has ${payloads.length} messages (limit: ${LIMITS.sendBatchMessages}); split it into smaller batches`,
     );
   const attributes = pickAttributes(request);
-  const messages = payloads.map((payload) => createContent(payload, attributes));
+  const messages =
+    data.length > 0 ? createBinaryContents(data, attributes) : texts.map((text) => createContent(text, attributes));
   if (!isInCluster) checkPlainText(messages[0] as Content);
   validateAttributes(messages[0] as Content);
   if (texts.length > 0 && data.length > 0)

@@ -67,6 +67,33 @@ export function createContent(payload: string | Uint8Array, attributes = NO_ATTR
   return wrapContent(typeof payload === 'string' ? payload : new Uint8Array(payload), attributes);
 }
 
+/** Size up to which payloads share a buffer. A message that is retained alone keeps its whole buffer alive. */
+const SHARED_BUFFER_BYTES = 16_384;
+
+/**
+ * Like `createContent` for each payload, but consecutive payloads share a buffer. A buffer for each message would be
+ * allocated outside the heap, which makes the garbage collector run much more often.
+ */
+export function createBinaryContents(payloads: readonly Uint8Array[], attributes: ContentAttributes): Content[] {
+  let remainingBytes = payloads.reduce((sum, { length }) => sum + length, 0);
+  let buffer = new ArrayBuffer(0);
+  let offset = 0;
+  return payloads.map((payload) => {
+    const { length } = payload;
+    if (offset + length > buffer.byteLength) {
+      // Round the size down to a multiple of this payload's size, because the next payloads are probably similar.
+      const fullBytes = Math.max(length, SHARED_BUFFER_BYTES - (SHARED_BUFFER_BYTES % length));
+      buffer = new ArrayBuffer(Math.min(remainingBytes, fullBytes));
+      offset = 0;
+    }
+    const copy = new Uint8Array(buffer, offset, length);
+    copy.set(payload);
+    offset += length;
+    remainingBytes -= length;
+    return wrapContent(copy, attributes);
+  });
+}
+
 /** Like `createContent`, but does not copy the payload. */
 export function wrapContent(payload: string | Uint8Array, attributes: ContentAttributes): Content {
   return { payload, attributes, size: contentSize(payload, attributes) };

@@ -548,9 +548,12 @@ class CachingRumor implements MessageRumor {
 
 /** Returns an equal rumor that keeps no larger buffer alive. Use it to retain many rumors outside the log. */
 export function detachRumor<Kind extends Rumor>(shared: Kind): Kind {
-  if (shared.kind !== 'rumor' || shared.encoding === undefined) return shared;
-  const { origin, id, content, raw, cluster } = shared;
-  return rumor(origin, id, createContent(content.payload, content.attributes), raw, cluster) as Kind;
+  if (shared.kind !== 'rumor') return shared;
+  const { origin, id, content, raw, cluster, encoding } = shared;
+  const { payload } = content;
+  if (encoding === undefined && (typeof payload === 'string' || payload.length === payload.buffer.byteLength))
+    return shared;
+  return rumor(origin, id, createContent(payload, content.attributes), raw, cluster) as Kind;
 }
 
 export function routeRumor(origin: string, id: number, raw?: Uint8Array, cluster?: ClusterFields): RouteRumor {
