@@ -27,7 +27,7 @@ const LENGTH_BYTES = 4;
 const MAX_DATAGRAM_BYTES = 8_900;
 /** A full window fits in the largest receive buffer that Linux grants by default. */
 const WINDOW_BYTES = 160 * 1024;
-const MAX_MESSAGES_PER_RESPONSE = 128;
+const MAX_MESSAGES_PER_RESPONSE = 1_024;
 const RESUME_TOKEN = '0123456789abcdefg';
 const EMPTY = Buffer.alloc(0);
 

@@ -28,11 +28,17 @@ interface WatchRead extends ReadProgress {
 /** Maximum number of cached reads in this process, each of which has about `LIMITS.batchBytes` at most. */
 const MAX_CACHED_READS = 64;
 
+/** Number of watchers in this process above which responses are smaller, because each stalled watcher holds one. */
+const MAX_WATCHERS_WITH_FULL_BATCHES = 32;
+const SMALL_BATCH_FRACTION = 1 / 4;
+
 /** Cost of sending a cached response, as a fraction of the cost of a new response. */
 const COPY_COST_FRACTION = 1 / 4;
 
 /** The cached reads of all groups, oldest first, each with a function that removes it from its group. */
 const cachedReads = new Map<WatchRead, () => void>();
+
+let processWatcherCount = 0;
 
 /** The watchers of one node, grouped by filter. */
 export class WatchGroups {
@@ -64,9 +70,12 @@ class WatchGroup {
 
   join(): void {
     this.watcherCount++;
+    // The cached responses may be too large for so many watchers.
+    if (processWatcherCount++ === MAX_WATCHERS_WITH_FULL_BATCHES) for (const forget of cachedReads.values()) forget();
   }
 
   leave(): void {
+    processWatcherCount--;
     if (--this.watcherCount <= 1) for (const position of this.cache.keys()) this.forget(position);
     if (this.watcherCount === 0) this.onEmpty();
   }
@@ -98,7 +107,8 @@ class WatchGroup {
 
   private readUncached(position: number): WatchRead {
     const { log, incarnation } = this.source;
-    const { batchMessages, batchBytes } = LIMITS;
+    const fraction = processWatcherCount > MAX_WATCHERS_WITH_FULL_BATCHES ? SMALL_BATCH_FRACTION : 1;
+    const [batchMessages, batchBytes] = [fraction * LIMITS.batchMessages, fraction * LIMITS.batchBytes];
     // A backlog is split at multiples of the batch size, so that watchers that have fallen behind at different
     // positions reach a common position and share responses again.
     const misalignment = log.end - position > batchMessages ? position % batchMessages : 0;

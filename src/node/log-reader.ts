@@ -120,7 +120,7 @@ export interface LogQuery extends ReadLimits {
   readonly isBackward?: boolean;
 }
 
-/** Maximum number of entries that one scan reads, whether or not they match the filter. */
+/** Maximum number of entries that one scan reads, whether or not they match the filter. It also caps a batch. */
 const MAX_SCANNED_ENTRIES = 1_024;
 
 /**

@@ -70,7 +70,7 @@ test('a watcher does not receive a shared response that lacks newer messages', a
 
 test('watchers that catch up from different positions reach a common position after one response', async () => {
   const { client, control } = await startTestServer();
-  for (let i = 0; i < 1_000; i++) control.accept('bob', 'x');
+  for (let i = 0; i < 2 * LIMITS.batchMessages; i++) control.accept('bob', 'x');
   const { messages } = await client.listMessages({ pageSize: 3 });
   const positions = await Promise.all(
     messages.map(async ({ resumeToken }) => {
@@ -82,22 +82,41 @@ test('watchers that catch up from different positions reach a common position af
   expect(positions).toEqual(Array(3).fill(LIMITS.batchMessages));
 });
 
+test('responses are smaller while a process has many watchers, even if their filters differ', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 2 * LIMITS.batchMessages; i++) control.accept('bob', 'x');
+  const readFirstBatch = async (): Promise<number> => {
+    for await (const response of client.watchRumors(BEGINNING))
+      if (messagesOf(response).length > 0) return messagesOf(response).length;
+    return 0;
+  };
+  const others = Array.from({ length: 32 }, () => new AbortController());
+  for (const [index, { signal }] of others.entries())
+    await stepReader(client.watchRumors({ filter: { origin: `node${index}` } }, { signal })).next();
+  expect(await readFirstBatch()).toBe(LIMITS.batchMessages / 4);
+  for (const other of others) other.abort();
+  await expect.poll(readFirstBatch).toBe(LIMITS.batchMessages);
+});
+
 test('a watcher that is catching up receives all messages in order, in batches', async () => {
   const { client, control } = await startTestServer();
-  for (let i = 0; i < 1_000; i++) control.accept('bob', String(i));
+  for (let i = 0; i < 3_000; i++) control.accept('bob', String(i));
   const watch = stepReader(client.watchRumors(BEGINNING));
   await watch.next();
   const response = await watch.next();
   const first = messagesOf(response);
-  expect(first.length).toBeGreaterThan(50);
+  expect(first).toHaveLength(LIMITS.batchMessages);
   expect(decodePosition(response.resumeToken)).toBe(first.length);
-  const all = [...first, ...(await collect(watch, 1_000 - first.length))];
-  expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 1_000 }, (_, i) => String(i)));
+  const all = [...first, ...(await collect(watch, 3_000 - first.length))];
+  expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 3_000 }, (_, i) => String(i)));
 });
 
 test('a watch that is interrupted and resumed neither loses nor repeats messages', async () => {
   const bursts = fc.array(
-    fc.record({ accepted: fc.integer({ min: 1, max: 60 }), read: fc.integer({ min: 0, max: 3 }) }),
+    fc.record({
+      accepted: fc.oneof(fc.integer({ min: 1, max: 60 }), fc.constant(LIMITS.batchMessages + 1)),
+      read: fc.integer({ min: 0, max: 3 }),
+    }),
     {
       minLength: 1,
       maxLength: 8,

@@ -2913,7 +2913,7 @@ func (*CaughtUp) Descriptor() ([]byte, []int) {
 type MessageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-	// 128. The node never delays a message to fill a batch.
+	// 1,024. The node never delays a message to fill a batch.
 	Messages      []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -240,9 +240,12 @@ export const LIMITS = {
    */
   pageBytes: 1_048_576,
   /** Maximum number of messages in one WatchRumors response. */
-  batchMessages: 128,
-  /** Approximate maximum size of one WatchRumors response, in bytes. A stalled stream holds one response. */
-  batchBytes: 32_768,
+  batchMessages: 1_024,
+  /**
+   * Approximate maximum size of one WatchRumors response, in bytes. A stalled stream holds one response, so a process with
+   * more than 32 watchers uses a quarter of this limit and of `batchMessages`.
+   */
+  batchBytes: 131_072,
   /**
    * Maximum number of events that are queued for a slow WatchEvents client. Further events are dropped and reported as
    * missed.

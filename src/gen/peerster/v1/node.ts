@@ -1322,7 +1322,7 @@ export interface CaughtUp {
 export interface MessageBatch {
   /**
    * The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-   * 128. The node never delays a message to fill a batch.
+   * 1,024. The node never delays a message to fill a batch.
    */
   messages: NodeMessage[];
 }

@@ -1550,7 +1550,7 @@ class MessageBatch(google.protobuf.message.Message):
     @property
     def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
         """The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-        128. The node never delays a message to fill a batch.
+        1,024. The node never delays a message to fill a batch.
         """
 
     def __init__(

@@ -1363,7 +1363,7 @@ export const CaughtUpSchema: GenMessage<CaughtUp> = /*@__PURE__*/
 export type MessageBatch = Message<"peerster.v1.MessageBatch"> & {
   /**
    * The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
-   * 128. The node never delays a message to fill a batch.
+   * 1,024. The node never delays a message to fill a batch.
    *
    * @generated from field: repeated peerster.v1.NodeMessage messages = 1;
    */
