@@ -1,14 +1,15 @@
 // The sections of docs/studies/benchmarks.md that compare Peerster with NATS JetStream and with the floor.
 
+import { formatNumber } from '../src/text/format.js';
 import {
   FAILURE_CHART_TITLE,
   formatFailureTable,
   formatFloorTable,
-  formatRow,
   formatWorkloadTables,
 } from './harness/jetstream-report.js';
 import type { Results } from './harness/results.js';
-import { NATS_VERSION } from './measurements/jetstream-driver.js';
+import { FIRST_BURSTS, MEASURED_TURNS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
+import { NATS_VERSION, NODE_VERSION } from './measurements/jetstream-driver.js';
 
 export function formatJetStreamSections(results: Results): string {
   return [formatFailures(results), formatHealthyCluster(results), formatFloor(results)].join('\n\n');
@@ -66,25 +67,31 @@ loss of the Peerster node that has published the messages.`;
 function formatHealthyCluster(results: Results): string {
   return `## A healthy cluster, beside NATS JetStream
 
-Five server processes and one Go client process share the machine. The first workload has one publisher of 20,000
-messages of 100 bytes, one watcher on each server, and storage in memory.
-The other workloads change only what their names state.
-The 100 watchers are spread evenly over the servers, each with its own connection. A run fails unless every watcher
-receives every message once, unchanged and in the order of its sender.
+Five server processes and one Go client process share the machine. Peerster runs on Node.js ${NODE_VERSION}, as in the
+container image. The first workload has one publisher of 100-byte messages, one watcher on each server, and storage in
+memory. The other workloads change only what their names state. The 100 watchers are spread evenly over the servers, each
+with its own connection. A run fails unless every watcher receives every message once, unchanged and in the order of its
+sender.
 
-Each cell shows the median and the range of the alternating runs, of which there are three by default. The ratio is
-Peerster ÷ JetStream within one round. The better value is bold if the ranges do not overlap. The runs are consecutive, so
-the ranges understate the variation. Ratios from separate measurements have differed by a factor of two or more.
+**The results describe the steady state**, unless they name a new process. Node.js compiles its hot code during the first
+few hundred thousand messages, so a short run mostly measures the compiler. Both clusters stay up and take turns, because
+the speed of a shared machine drifts by a factor of two. In each turn, a cluster receives a burst of 20,000 messages
+(15,000 with five publishers, and 2,000 with large messages or 100 watchers). Each cluster first receives one burst of
+${FIRST_BURSTS} times that size, then warms up for ${WARM_UP_TURNS} turns, and is then measured for ${MEASURED_TURNS} turns.
+
+Each cell shows the median and the range of the turns. A ratio is Peerster ÷ JetStream within one turn. The better value
+is bold if the ranges do not overlap. A difference of less than 15% proves little.
 
 ${formatWorkloadTables(results)}
 
 - **Messages per second** counts a burst from its first publish call until the last watcher has the last message. Each
-  publisher keeps 1,000 messages in flight. A warm-up burst of a quarter of the size comes first.
-- **Server CPU per delivery** is the CPU time of all servers during the burst. A delivery is one message reaching one
+  publisher keeps 1,000 messages in flight. The rate **in a new process** is that of the first burst.
+- **Server CPU per delivery** is the CPU time of all servers during a burst. A delivery is one message reaching one
   watcher.
-- **Median latency** is the time until a single message has reached all watchers, measured after the burst.
-- **Memory per message** is the growth of a server's resident memory during the burst, divided by the number of
-  messages. It includes garbage that has not been collected, so it varies between runs.
+- **Median latency** is the time until a single message has reached all watchers, after a further warm-up with
+  ${formatNumber(WARM_UP_TURNS * WARM_UP_SINGLES)} single messages.
+- **Memory per message** is the growth of a server's resident memory during the first burst, divided by the number of
+  messages. It includes compiled code and garbage that has not been collected, so it varies between runs.
 
 | | Peerster | JetStream |
 | --- | --- | --- |
@@ -94,31 +101,11 @@ ${formatWorkloadTables(results)}
 | In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
 | On disk | \`--data\` with \`--sync=interval\` (the default is \`always\`) and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
 
-The workloads with an MTU of 1,500 run on the loopback interface of a network namespace. That path limits the packet
-size as Ethernet does, but adds no delay or loss. **Peerster's results in these rows rely on IP fragmentation.** The path
-carries IP fragments, so the nodes' probes succeed and they send datagrams that exceed the MTU. The kernel created
-${formatRow(results, 'jetstream.mtu.fragments')} fragments per 100-byte message and ${formatRow(results, 'jetstream.large-mtu.fragments')} per 4 kB message.
-On a path that drops IP fragments, Peerster [splits the packets itself](../reference/protocol.md#u-datagram-size), and
-pays for more datagrams than these rows show. JetStream uses TCP, which needs no IP fragmentation.
-
-The following profile covers all threads of the five Peerster nodes, including their time in the kernel, during one burst
-of 20,000 messages. It was recorded once with \`perf record -e cpu-clock -g\`, and \`make bench\` does not update it.
-
-| Threads | Work | 100 bytes | 4 kB |
-| --- | --- | --- | --- |
-| Main | JavaScript and its runtime: the protocol, gRPC, the codec, the log, allocations and copies | 53% | 39% |
-| Main | Native encryption and decryption | 4% | 8% |
-| Main | UDP sockets | 4% | 8% |
-| Main | Native HTTP/2 and TCP | 4% | 4% |
-| Main | Garbage collection and compilation | 4% | 6% |
-| Background | JIT compilation | 24% | 14% |
-| Background | Garbage collection | 7% | 19% |
-| Background | Other | 1% | 2% |
-
-Background threads use a third of the CPU time, and the JIT compiler is still at work during a burst of this size.
-Peerster pays for a system call and a new cipher object
-for each datagram, which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an
-unencrypted TCP connection. Each Peerster message is also copied between gRPC, the log, a bundle and the cipher.`;
+Peerster is furthest behind with large messages. It pays for a system call and a new cipher object for each datagram,
+which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an unencrypted TCP connection.
+Loopback carries datagrams of that size, and so does an Ethernet path that allows IP fragments. On a path that drops IP
+fragments, Peerster [splits the packets itself](../reference/protocol.md#u-datagram-size), and pays for more datagrams
+than these results show.`;
 }
 
 function formatFloor(results: Results): string {
@@ -127,7 +114,7 @@ function formatFloor(results: Results): string {
 The *floor* (\`bench/workers/floor.ts\`) accepts messages through grpc-js, sends them to the other four servers in
 AES-GCM datagrams, and streams them to the watchers. It has no validation, membership, retransmission or disk storage.
 The floor therefore estimates the cost of the platform, and the ratio shows what Peerster adds. All three systems run
-in the same rounds with the same Go program.
+in the same turns with the same Go program.
 
 ${formatFloorTable(results)}`;
 }

@@ -25,6 +25,8 @@ await build({
   target: 'node20',
   format: 'esm',
   packages: 'external',
+  // This module is also a script, and would run its command line if it were part of the bundle.
+  external: ['./scripts/lib/node-versions.mjs'],
   define: { PEERSTER_VERSION: '"bench"' },
   logLevel: 'warning',
 });

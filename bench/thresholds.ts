@@ -23,29 +23,23 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'failures.relay.catch-up.peerster': { atMost: 3_000 },
   'failures.freeze.catch-up.peerster': { atMost: 4_000 },
 
-  // These guards follow the measurements. The goals are 1.2 for the rate, 0.8 for CPU time and 1.5 for latency.
-  'jetstream.base.rate.ratio': { atLeast: 0.25 },
-  'jetstream.disk.rate.ratio': { atLeast: 0.2 },
-  'jetstream.disk.latency.ratio': { atMost: 10 },
-  'jetstream.long.rate.ratio': { atLeast: 0.4 },
-  'jetstream.long.cpu.ratio': { atMost: 2 },
-  'jetstream.long.latency.ratio': { atMost: 5 },
-  'jetstream.long.memory.peerster': { atMost: 600 },
-  'jetstream.long-disk.rate.ratio': { atLeast: 0.2 },
-  'jetstream.long-disk.cpu.ratio': { atMost: 4.5 },
-  'jetstream.long-disk.latency.ratio': { atMost: 7.5 },
-  'jetstream.large.rate.ratio': { atLeast: 0.1 },
-  'jetstream.large.cpu.ratio': { atMost: 9 },
-  'jetstream.publishers.rate.ratio': { atLeast: 0.15 },
-  'jetstream.publishers.cpu.ratio': { atMost: 6 },
-  'jetstream.watchers.rate.ratio': { atLeast: 0.4 },
-  'jetstream.watchers.cpu.ratio': { atMost: 2.2 },
-  'jetstream.mtu.rate.ratio': { atLeast: 0.3 },
-  'jetstream.mtu.cpu.ratio': { atMost: 3.2 },
-  'jetstream.large-mtu.rate.ratio': { atLeast: 0.1 },
-  'jetstream.large-mtu.cpu.ratio': { atMost: 8 },
-  // The target is 1.4.
-  'jetstream.base.latency.floor-ratio': { atMost: 3.5 },
+  // Each guard for the steady state is about 30% worse than the worst median of three runs.
+  'jetstream.base.rate.ratio': { atLeast: 0.92 },
+  'jetstream.base.cpu.ratio': { atMost: 1.1 },
+  'jetstream.base.latency.ratio': { atMost: 2.8 },
+  'jetstream.base.latency.floor-ratio': { atMost: 2.4 },
+  'jetstream.disk.rate.ratio': { atLeast: 0.54 },
+  'jetstream.disk.cpu.ratio': { atMost: 1.85 },
+  'jetstream.disk.latency.ratio': { atMost: 4.7 },
+  'jetstream.large.rate.ratio': { atLeast: 0.2 },
+  'jetstream.large.cpu.ratio': { atMost: 5.4 },
+  'jetstream.publishers.rate.ratio': { atLeast: 0.81 },
+  'jetstream.publishers.cpu.ratio': { atMost: 1.2 },
+  'jetstream.watchers.rate.ratio': { atLeast: 0.97 },
+  'jetstream.watchers.cpu.ratio': { atMost: 0.62 },
+  // A new process yields one sample per round, so these guards leave more room.
+  'jetstream.base.first-rate.ratio': { atLeast: 0.4 },
+  'jetstream.base.memory.peerster': { atMost: 1_100 },
 
   'latency.tree.bare-ratio': { atMost: 4 },
   'latency.tree.gossipsub-ratio': { atMost: 0.15 },
@@ -69,8 +63,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'watch.catch-up.ratio': { atLeast: 3 },
   'stalled.megabytes': { atMost: 3 },
 
-  // The baseline has no congestion control, which costs a download about a quarter of its throughput on loopback.
-  'files.ratio': { atLeast: 0.25 },
+  // The target is 0.4. The baseline has no congestion control.
+  'files.ratio': { atLeast: 0.3 },
   'files.memory': { atMost: 55 },
   'log.ready.ratio': { atMost: 15 },
 

@@ -21,8 +21,10 @@ const README_ROWS = [
   { id: 'failures.relay.pause', label: 'Pause if the relay or leader is killed (ms)' },
   { id: 'failures.other.pause', label: 'Pause if another server is killed (ms)' },
   { id: 'failures.relay.catch-up', label: 'Time for a killed server to catch up (ms)' },
-  { id: 'jetstream.disk.rate', label: '100-byte messages per second, in batches' },
-  { id: 'jetstream.disk.latency', label: 'Latency of one message (ms)' },
+  { id: 'jetstream.base.rate', label: '100-byte messages per second, in memory' },
+  { id: 'jetstream.base.first-rate', label: 'The same in a new process' },
+  { id: 'jetstream.disk.rate', label: '100-byte messages per second, on disk' },
+  { id: 'jetstream.disk.latency', label: 'Latency of one message, on disk (ms)' },
 ];
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.pause)/;
@@ -58,18 +60,17 @@ export function formatWorkloadTables(results: Results): string {
   return tables.join('\n\n');
 }
 
-/** Returns the table of the workloads that all three systems run. */
+/** Returns the table of the workload that all three systems run. */
 export function formatFloorTable(results: Results): string {
-  const rows = WORKLOADS.filter(({ hasFloor }) => hasFloor).flatMap(({ name, label }) =>
-    METRICS.filter((metric) => metric.name !== 'memory').map((metric, index) => [
-      index === 0 ? label : '',
+  const rows = WORKLOADS.filter(({ hasFloor }) => hasFloor).flatMap(({ name }) =>
+    METRICS.filter((metric) => metric.name !== 'memory').map((metric) => [
       formatMetric(metric),
       ...[...SYSTEM_NAMES, 'floor', 'floor-ratio'].map((column) =>
         formatRow(results, `jetstream.${name}.${metric.name}.${column}`),
       ),
     ]),
   );
-  return formatMarkdownTable(['Workload', 'Metric', 'Peerster', 'JetStream', 'Floor', 'Peerster ÷ floor'], rows);
+  return formatMarkdownTable(['In memory', 'Peerster', 'JetStream', 'Floor', 'Peerster ÷ floor'], rows);
 }
 
 function formatMetric({ label, unit }: (typeof METRICS)[number]): string {
@@ -102,7 +103,7 @@ export function drawFailureChart({ failures }: Results): string {
 }
 
 /** Formats the median and the range of a row. */
-export function formatRow(results: Results, id: string): string {
+function formatRow(results: Results, id: string): string {
   const row = findRow(results, id);
   return row === undefined ? 'not measured' : formatRange(row);
 }
@@ -115,7 +116,10 @@ function formatPair(results: Results, id: string): string[] {
     const other = rows[1 - index];
     if (row === undefined || other === undefined) return 'not measured';
     const isBetter = isHigherBetter ? row.min > other.max : row.max < other.min;
-    return isBetter && !INCOMPARABLE_ROWS.test(id) ? `**${formatRange(row)}**` : formatRange(row);
+    // A single sample has no range that could separate a difference from noise.
+    return isBetter && (row.min < row.max || other.min < other.max) && !INCOMPARABLE_ROWS.test(id)
+      ? `**${formatRange(row)}**`
+      : formatRange(row);
   });
 }
 

@@ -20,14 +20,14 @@ export interface Job {
 /** The metrics of one round, by job name. */
 export type Round = Readonly<Record<string, Metrics>>;
 
-/** A row of the report, which derives one value from each round. */
+/** A row of the report, which derives one value or several samples from each round. */
 export interface Row {
   /** Identifies the row in the stored results and selects its threshold in thresholds.ts. */
   readonly id: string;
   readonly description: string;
   /** The unit to print after the value, or `×` for a ratio. */
   readonly unit: string;
-  value(round: Round): number;
+  value(round: Round): number | readonly number[];
 }
 
 /** The points of one line in a chart. */
@@ -38,6 +38,8 @@ export interface Measurement {
   readonly name: string;
   readonly description: string;
   readonly repetitions: number;
+  /** The Node.js version on which the jobs run, if it is not the version that runs the benchmarks. */
+  readonly nodeVersion?: string;
   /** Set if the measurement is slow and runs only when `--only` names it. */
   readonly isOptIn?: true;
   /** Returns the reason why the measurement cannot run on this machine, or undefined if it can run. */

@@ -66,8 +66,8 @@ ${formatTable(guards, 'description')}
 \`ARGS="--only=gossip,send --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
 proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result
 is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed. The
-\`failures\` and \`jetstream\` benchmarks need Linux and Go 1.26 or later, install nats-server into \`.cache\`, and take
-about seven minutes each. The workloads with an MTU of 1,500 are skipped if \`unshare -rn\` cannot create a network namespace.
+\`failures\` and \`jetstream\` benchmarks need Linux and Go 1.26 or later, install nats-server and the container image's
+Node.js version into \`.cache\`, and take about seven minutes each.
 `;
   writeFileSync(PAGE_PATH, page);
   return PAGE_PATH;

@@ -27,7 +27,7 @@ func startFloor() cluster {
 		if i == 0 {
 			args = append(args, udpPorts[1:]...)
 		}
-		startServer("node", args...)
+		startServer(*node, args...)
 	}
 	for i := range serverCount {
 		client := c.connect(i)

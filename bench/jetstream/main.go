@@ -3,12 +3,19 @@
 //
 // A third system, the floor, is a minimal Node.js program that serves as a baseline (see floor.go).
 //
-// All systems get the same workload: a warm-up burst, a measured burst, and then single messages for the latency.
+// The servers keep running while the program reads one command per line from its standard input, so that the caller can
+// let several clusters take turns. The program prints one line when the cluster is ready, and one for each command:
+//
+//	burst COUNT      publishes COUNT messages as fast as possible
+//	latency COUNT    publishes COUNT messages one at a time, with a pause before each
+//	singles COUNT    does the same without the pauses, which is a faster warm-up
+//
 // The program fails unless every watcher receives every message once, unchanged and in the order of its sender.
 // With -fault, the program runs the workload in faults.go instead.
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -32,20 +39,21 @@ const (
 	// A payload starts with the index of its sender and a sequence number, as two 32-bit integers.
 	headerBytes = 8
 	// The pause lets the servers finish the acknowledgments of one message before the next one is timed.
-	latencyPause   = 2 * time.Millisecond
-	latencySamples = 200
-	runTimeout     = 3 * time.Minute
+	latencyPause = 2 * time.Millisecond
+	// The pause keeps a system's deferred work, such as garbage collection, out of the next system's turn.
+	burstPause = 100 * time.Millisecond
+	runTimeout = 10 * time.Minute
 )
 
 var (
 	system     = flag.String("system", "", "system to measure: peerster, jetstream or floor")
 	program    = flag.String("program", "", "path of peerster.cjs, nats-server or floor.js")
+	node       = flag.String("node", "node", "path of Node.js")
 	directory  = flag.String("directory", "", "empty directory for keys and data")
 	onDisk     = flag.Bool("disk", false, "store the messages on disk")
 	size       = flag.Int("bytes", 100, "payload size, at least 8")
 	publishers = flag.Int("publishers", 1, "number of servers that have a publisher")
 	watchers   = flag.Int("watchers", 1, "number of watchers on each server")
-	messages   = flag.Int("messages", 20_000, "number of messages in the measured burst")
 	replicas   = flag.Uint("replicas", 1, "number of Peerster nodes that store a message before it is acknowledged")
 	fault      = flag.String("fault", "", "fault to inject: leader, other, relay or freeze")
 )
@@ -93,7 +101,7 @@ func main() {
 	}
 	output := json.NewEncoder(os.Stdout)
 	if *fault == "" {
-		check(output.Encode(newWorkload(c).measure()))
+		newWorkload(c).serve(output)
 	} else {
 		check(output.Encode(measureFault(c)))
 	}
@@ -115,33 +123,50 @@ func newWorkload(c cluster) *workload {
 	return w
 }
 
-// measure returns messages per second, CPU time per delivery in microseconds, the growth of a server's resident memory
-// per message in bytes, the IP fragments per message, and the median latency in milliseconds.
-func (w *workload) measure() map[string]float64 {
-	w.deliver(*messages / 4)
+// serve runs the commands on the standard input until the input ends.
+func (w *workload) serve(output *json.Encoder) {
+	check(output.Encode(struct{}{}))
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		var command string
+		var count int
+		_, err := fmt.Sscan(input.Text(), &command, &count)
+		check(err)
+		switch command {
+		case "burst":
+			check(output.Encode(w.measureBurst(count)))
+		case "latency":
+			check(output.Encode(w.measureLatency(count, latencyPause)))
+		case "singles":
+			check(output.Encode(w.measureLatency(count, 0)))
+		default:
+			log.Fatalf("invalid command %q: must be burst, latency or singles", command)
+		}
+	}
+}
+
+// measureBurst returns messages per second, CPU time per delivery in microseconds, and the growth of a server's
+// resident memory per message in bytes.
+func (w *workload) measureBurst(count int) map[string]float64 {
 	cpuBefore, memoryBefore := serverUsage()
-	fragmentsBefore := ipFragments()
-	elapsed := w.deliver(*messages)
-	fragments := ipFragments() - fragmentsBefore
+	elapsed := w.deliver(count)
+	time.Sleep(burstPause)
 	cpuAfter, memoryAfter := serverUsage()
-
-	// The first third of the single messages is a warm-up.
-	var latencies []time.Duration
-	for range latencySamples * 3 / 2 {
-		time.Sleep(latencyPause)
-		latencies = append(latencies, w.deliver(1))
-	}
-	latencies = latencies[len(latencies)-latencySamples:]
-	slices.Sort(latencies)
-
-	count := float64(*messages)
 	return map[string]float64{
-		"rate":      count / elapsed.Seconds(),
-		"cpu":       float64((cpuAfter - cpuBefore).Microseconds()) / count / float64(serverCount**watchers),
-		"memory":    float64(memoryAfter-memoryBefore) / count / serverCount,
-		"fragments": float64(fragments) / count,
-		"latency":   latencies[len(latencies)/2].Seconds() * 1000,
+		"rate":   float64(count) / elapsed.Seconds(),
+		"cpu":    float64((cpuAfter - cpuBefore).Microseconds()) / float64(count*serverCount**watchers),
+		"memory": float64(memoryAfter-memoryBefore) / float64(count*serverCount),
 	}
+}
+
+// measureLatency returns the median time until a single message has reached all watchers, in milliseconds.
+func (w *workload) measureLatency(count int, pause time.Duration) map[string]float64 {
+	latencies := make([]time.Duration, count)
+	for i := range latencies {
+		time.Sleep(pause)
+		latencies[i] = w.deliver(1)
+	}
+	slices.Sort(latencies)
+	return map[string]float64{"latency": latencies[count/2].Seconds() * 1000}
 }
 
 // deliver publishes count messages, divided among the senders, and returns the time until all watchers have them.

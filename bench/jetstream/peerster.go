@@ -24,7 +24,7 @@ type peersterCluster struct {
 
 func startPeerster() cluster {
 	key := filepath.Join(*directory, "cluster.key")
-	if output, err := exec.Command("node", *program, "cluster-key", "create", key).CombinedOutput(); err != nil {
+	if output, err := exec.Command(*node, *program, "cluster-key", "create", key).CombinedOutput(); err != nil {
 		check(fmt.Errorf("cannot create a cluster key: %w: %s", err, output))
 	}
 	addresses := freeAddresses(2 * serverCount)
@@ -41,7 +41,7 @@ func startPeerster() cluster {
 			// JetStream also acknowledges a message without waiting for a sync.
 			args = append(args, "--data="+filepath.Join(*directory, serverName(i)), "--sync=interval")
 		}
-		startServer("node", args...)
+		startServer(*node, args...)
 	}
 	for i := range serverCount {
 		client := c.connect(i)

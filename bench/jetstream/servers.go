@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -80,18 +79,7 @@ func serverUsage() (cpu time.Duration, residentBytes int) {
 	return cpu, residentBytes
 }
 
-// ipFragments returns the number of IP fragments that the kernel has created in this network namespace.
-func ipFragments() int {
-	snmp, err := os.ReadFile("/proc/net/snmp")
-	check(err)
-	// The first line names the IP counters, and the second line has their values.
-	lines := strings.Split(string(snmp), "\n")
-	count, err := strconv.Atoi(strings.Fields(lines[1])[slices.Index(strings.Fields(lines[0]), "FragCreates")])
-	check(err)
-	return count
-}
-
-// freeAddresses returns distinct loopback addresses whose TCP ports are unused.
+// freeAddresses returns distinct loopback addresses whose TCP and UDP ports are unused.
 func freeAddresses(count int) (addresses []string) {
 	for len(addresses) < count {
 		// The ports lie below the ephemeral range, so that no connection takes the port of a server that is down.
@@ -101,6 +89,12 @@ func freeAddresses(count int) (addresses []string) {
 		}
 		check(err)
 		defer listener.Close()
+		socket, err := net.ListenPacket("udp", listener.Addr().String())
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue
+		}
+		check(err)
+		defer socket.Close()
 		addresses = append(addresses, listener.Addr().String())
 	}
 	return addresses

@@ -1,7 +1,7 @@
 // Compares Peerster with NATS JetStream while servers fail. bench/jetstream/faults.go runs the scenarios.
 
 import { type Measurement, metricRow, type Round, readMetric, type Series } from '../harness/measurement.js';
-import { buildPrograms, runDriver, SYSTEM_NAMES, SYSTEMS } from './jetstream-driver.js';
+import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, withDriver } from './jetstream-driver.js';
 
 /** Flags of the Go program, by job name. */
 const JOBS = {
@@ -61,12 +61,13 @@ export const failures: Measurement = {
   name: 'failures',
   description: 'A publisher and a watcher while some of five servers fail, beside NATS JetStream with five replicas',
   repetitions: 3,
+  nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: Object.entries(JOBS).map(([name, flags]) => ({
     name,
     // The receive buffer of a frozen node overflows.
     toleratesDrops: true,
-    run: () => runDriver({ ...flags, disk: true }),
+    run: () => withDriver({ ...flags, disk: true }, ({ initial }) => initial),
   })),
   rows: SCENARIOS.flatMap((scenario) =>
     FAILURE_METRICS.flatMap(({ name, label, unit }) =>

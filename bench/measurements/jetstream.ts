@@ -1,92 +1,140 @@
 // Compares Peerster with NATS JetStream from the publishing clients to the watching clients. The Go program in
-// bench/jetstream starts five server processes, runs the workload and verifies every delivery. Some workloads also run
+// bench/jetstream starts five server processes, runs the workload and verifies every delivery. One workload also runs
 // on the floor, a minimal Node.js program with Peerster's shape (see bench/workers/floor.ts).
+//
+// All systems of a workload run at the same time and take turns of about a second, because the speed of a shared machine
+// drifts by a factor of two. Each ratio compares two results of the same turn.
 
-import { spawnSync } from 'node:child_process';
-import { type Job, type Measurement, metricRow, type Row, ratioRow } from '../harness/measurement.js';
-import { buildPrograms, runDriver, SYSTEM_NAMES, SYSTEMS, type System } from './jetstream-driver.js';
+import { type Measurement, type Metrics, type Round, type Row, readMetric } from '../harness/measurement.js';
+import {
+  buildPrograms,
+  type Driver,
+  type DriverCommand,
+  NODE_VERSION,
+  SYSTEM_NAMES,
+  SYSTEMS,
+  type System,
+  withDriver,
+} from './jetstream-driver.js';
 
-/** Arguments of `unshare` that run a command in a network namespace whose loopback interface has Ethernet's MTU. */
-const WITH_ETHERNET_MTU = ['-rn', 'sh', '-c', 'ip link set lo mtu 1500 up && exec "$@"', 'sh'];
+/** Size of a new process's first burst, as a multiple of the workload's `burst`. */
+export const FIRST_BURSTS = 5;
+/** Number of turns that warm up the systems after the first burst, and number of turns that are measured. */
+export const WARM_UP_TURNS = 10;
+export const MEASURED_TURNS = 9;
+/** Number of single messages in a turn that warms up the systems, and in a turn that measures the latency. */
+export const WARM_UP_SINGLES = 300;
+const LATENCY_SAMPLES = 30;
 
 interface Workload {
   readonly name: string;
   readonly label: string;
   /** Flags of the Go program. */
   readonly flags: Readonly<Record<string, number | boolean>>;
-  readonly hasEthernetMtu?: true;
-  /** Set if the burst stores enough data for the growth of the servers' memory to stand out from their garbage. */
-  readonly measuresMemory?: true;
+  /** Number of messages that a system publishes in one turn. */
+  readonly burst: number;
+  /** Set if the workload also measures the latency and the memory. */
+  readonly isDetailed?: true;
   /** Set if the floor also runs the workload. The floor supports one publisher and has no disk storage. */
   readonly hasFloor?: true;
 }
 
-const ON_DISK = { disk: true, replicas: 3 };
-
 /** Each workload differs from the first only in the factors that its label names. */
 export const WORKLOADS: readonly Workload[] = [
-  { name: 'base', label: '20,000 messages of 100 bytes', flags: {}, hasFloor: true },
-  { name: 'disk', label: 'On disk, three acknowledgments', flags: ON_DISK },
-  { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, measuresMemory: true },
-  { name: 'publishers', label: 'Five publishers', flags: { publishers: 5 } },
-  { name: 'watchers', label: '100 watchers', flags: { watchers: 20 } },
-  { name: 'mtu', label: 'MTU 1,500', flags: {}, hasEthernetMtu: true },
-  { name: 'large-mtu', label: '4 kB, MTU 1,500', flags: { bytes: 4_000 }, hasEthernetMtu: true },
-  { name: 'long', label: '100,000 messages', flags: { messages: 100_000 }, measuresMemory: true, hasFloor: true },
+  { name: 'base', label: 'In memory', flags: {}, burst: 20_000, isDetailed: true, hasFloor: true },
   {
-    name: 'long-disk',
-    label: '100,000 messages, on disk, three acknowledgments',
-    flags: { messages: 100_000, ...ON_DISK },
-    measuresMemory: true,
+    name: 'disk',
+    label: 'On disk, three acknowledgments',
+    flags: { disk: true, replicas: 3 },
+    burst: 20_000,
+    isDetailed: true,
   },
+  { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, burst: 2_000 },
+  { name: 'publishers', label: 'Five publishers', flags: { publishers: 5 }, burst: 15_000 },
+  { name: 'watchers', label: '100 watchers', flags: { watchers: 20 }, burst: 2_000 },
 ];
 
 export const METRICS = [
-  { name: 'rate', label: 'Messages per second', unit: '/s', isHigherBetter: true },
-  { name: 'cpu', label: 'Server CPU per delivery', unit: 'µs', isHigherBetter: false },
-  { name: 'latency', label: 'Median latency', unit: 'ms', isHigherBetter: false },
-  { name: 'memory', label: 'Memory per message', unit: 'bytes', isHigherBetter: false },
+  { name: 'rate', label: 'Messages per second', unit: '/s', isHigherBetter: true, turns: MEASURED_TURNS },
+  { name: 'first-rate', label: 'Messages per second in a new process', unit: '/s', isHigherBetter: true, turns: 1 },
+  { name: 'cpu', label: 'Server CPU per delivery', unit: 'µs', isHigherBetter: false, turns: MEASURED_TURNS },
+  { name: 'latency', label: 'Median latency', unit: 'ms', isHigherBetter: false, turns: MEASURED_TURNS },
+  { name: 'memory', label: 'Memory per message', unit: 'bytes', isHigherBetter: false, turns: 1 },
 ] as const;
 
-function checkNamespaces(): string | undefined {
-  const { status, error, stderr } = spawnSync('unshare', [...WITH_ETHERNET_MTU, 'true'], { encoding: 'utf8' });
-  if (status === 0) return undefined;
-  return `setting the MTU needs unshare, ip and unprivileged user namespaces (${error?.message ?? stderr.trim()})`;
-}
-
-function jobOf({ name, flags, hasEthernetMtu }: Workload, system: System): Job {
-  return {
-    name: `${name}.${system}`,
-    // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
-    toleratesDrops: true,
-    ...(hasEthernetMtu && { checkPrerequisites: checkNamespaces }),
-    run: () => runDriver({ system, ...flags }, hasEthernetMtu && ['unshare', ...WITH_ETHERNET_MTU]),
-  };
-}
+/** The results of one turn, by system. */
+type Turn = ReadonlyMap<System, Metrics>;
 
 function systemsOf({ hasFloor }: Workload): readonly System[] {
-  return hasFloor ? ['floor', ...SYSTEM_NAMES] : SYSTEM_NAMES;
+  return hasFloor ? [...SYSTEM_NAMES, 'floor'] : SYSTEM_NAMES;
 }
 
+/** Starts the clusters of all remaining systems, and then measures them. */
+function runWorkload(workload: Workload, drivers: ReadonlyMap<System, Driver> = new Map()): Promise<Metrics> {
+  const system = systemsOf(workload)[drivers.size];
+  if (system === undefined) return measure(workload, drivers);
+  return withDriver({ system, ...workload.flags }, (driver) =>
+    runWorkload(workload, new Map(drivers).set(system, driver)),
+  );
+}
+
+async function measure({ burst, isDetailed }: Workload, drivers: ReadonlyMap<System, Driver>): Promise<Metrics> {
+  const takeTurns = async (turnCount: number, command: DriverCommand, messageCount: number): Promise<Turn[]> => {
+    const turns = Array.from({ length: turnCount }, () => new Map<System, Metrics>());
+    for (const turn of turns)
+      for (const [system, driver] of drivers) turn.set(system, await driver.run(command, messageCount));
+    return turns;
+  };
+  const first = await takeTurns(1, 'burst', FIRST_BURSTS * burst);
+  await takeTurns(WARM_UP_TURNS, 'burst', burst);
+  const steady = await takeTurns(MEASURED_TURNS, 'burst', burst);
+  const metrics = {
+    ...flattenTurns(first, 'rate', 'first-rate'),
+    ...flattenTurns(steady, 'rate'),
+    ...flattenTurns(steady, 'cpu'),
+  };
+  if (!isDetailed) return metrics;
+  await takeTurns(WARM_UP_TURNS, 'singles', WARM_UP_SINGLES);
+  const singles = await takeTurns(MEASURED_TURNS, 'latency', LATENCY_SAMPLES);
+  return { ...metrics, ...flattenTurns(first, 'memory'), ...flattenTurns(singles, 'latency') };
+}
+
+/** Returns one metric of each turn and system, under the name `NAME.SYSTEM@TURN`. */
+function flattenTurns(turns: readonly Turn[], metric: string, name = metric): Metrics {
+  return Object.fromEntries(
+    turns.flatMap((turn, index) =>
+      Array.from(turn, ([system, metrics]) => [`${name}.${system}@${index}`, metrics[metric] as number]),
+    ),
+  );
+}
+
+/** Returns the rows of a workload, each of which has one sample per turn. */
 function rowsOf(workload: Workload): Row[] {
-  const { name, label, measuresMemory, hasFloor } = workload;
-  return METRICS.filter((metric) => metric.name !== 'memory' || measuresMemory).flatMap((metric) => {
-    const id = `jetstream.${name}.${metric.name}`;
-    const description = `${label}: ${metric.label}`;
-    const ratioTo = (baseline: System, suffix: string) =>
-      ratioRow(`${id}.${suffix}`, `${description} ÷ ${SYSTEMS[baseline].label}`, metric.name, [
-        `${name}.peerster`,
-        `${name}.${baseline}`,
-      ]);
+  const metrics = METRICS.filter(({ name }) => workload.isDetailed || (name !== 'latency' && name !== 'memory'));
+  return metrics.flatMap(({ name, label, unit, turns }) => {
+    const id = `jetstream.${workload.name}.${name}`;
+    const description = `${workload.label}: ${label}`;
+    const samplesOf = (round: Round, system: System): number[] =>
+      Array.from({ length: turns }, (_, turn) => readMetric(round, workload.name, `${name}.${system}@${turn}`));
+    const valueRow = (system: System): Row => ({
+      id: `${id}.${system}`,
+      description: `${description}, ${SYSTEMS[system].label}`,
+      unit,
+      value: (round) => samplesOf(round, system),
+    });
+    const ratioRow = (baseline: System, suffix: string): Row => ({
+      id: `${id}.${suffix}`,
+      description: `${description} ÷ ${SYSTEMS[baseline].label}`,
+      unit: '×',
+      value(round) {
+        const divisors = samplesOf(round, baseline);
+        return samplesOf(round, 'peerster').map((value, turn) => value / (divisors[turn] as number));
+      },
+    });
     return [
-      ratioTo('jetstream', 'ratio'),
-      ...(hasFloor ? [ratioTo('floor', 'floor-ratio')] : []),
-      ...systemsOf(workload).map((system) =>
-        metricRow(`${id}.${system}`, `${description}, ${SYSTEMS[system].label}`, metric.unit, [
-          `${name}.${system}`,
-          metric.name,
-        ]),
-      ),
+      ratioRow('jetstream', 'ratio'),
+      ...(workload.hasFloor ? [ratioRow('floor', 'floor-ratio')] : []),
+      ...systemsOf(workload).map(valueRow),
     ];
   });
 }
@@ -94,16 +142,15 @@ function rowsOf(workload: Workload): Row[] {
 export const jetstream: Measurement = {
   name: 'jetstream',
   description: 'Five server processes with Go publishers and watchers, beside NATS JetStream with five replicas',
-  repetitions: 3,
+  // The turns are the repetitions. Another round would have to warm up new processes.
+  repetitions: 1,
+  nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
-  jobs: WORKLOADS.flatMap((workload) => systemsOf(workload).map((system) => jobOf(workload, system))),
-  rows: [
-    ...WORKLOADS.flatMap(rowsOf),
-    ...WORKLOADS.filter(({ hasEthernetMtu }) => hasEthernetMtu).map(({ name, label }) =>
-      metricRow(`jetstream.${name}.fragments`, `${label}: IP fragments per message, Peerster`, 'fragments', [
-        `${name}.peerster`,
-        'fragments',
-      ]),
-    ),
-  ],
+  jobs: WORKLOADS.map((workload) => ({
+    name: workload.name,
+    // A user's cluster also has to recover from the datagrams that its own load causes the kernel to drop.
+    toleratesDrops: true,
+    run: () => runWorkload(workload),
+  })),
+  rows: WORKLOADS.flatMap(rowsOf),
 };

@@ -8,9 +8,9 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** The release that is tested for each major version. */
-const RELEASES = { 20: '20.20.2', 22: '22.24.0', 24: '24.24.0', 26: '26.15.1' };
+export const NODE_RELEASES = { 20: '20.20.2', 22: '22.24.0', 24: '24.24.0', 26: '26.15.1' };
 
-export const NODE_MAJORS = Object.keys(RELEASES).map(Number);
+export const NODE_MAJORS = Object.keys(NODE_RELEASES).map(Number);
 
 /** The active LTS version, which the container image ships. */
 export const IMAGE_NODE_MAJOR = 26;
@@ -22,7 +22,7 @@ export const IMAGE_NODE_MAJOR = 26;
  * @returns {string} The path of the `node` executable.
  */
 export function installNode(major) {
-  const release = Object.entries(RELEASES).find(([key]) => key === String(major))?.[1];
+  const release = Object.entries(NODE_RELEASES).find(([key]) => key === String(major))?.[1];
   if (release === undefined)
     throw new Error(`invalid Node.js version "${major}": must be one of ${NODE_MAJORS.join(', ')}`);
   if (release === process.versions.node) return process.execPath;
