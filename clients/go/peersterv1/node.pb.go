@@ -810,7 +810,9 @@ type NodeMessage struct {
 	//
 	// In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
 	// Outside a cluster, the field is not set.
-	Epoch         *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	Epoch *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	// True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0.
+	BestEffort    bool `protobuf:"varint,14,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -952,6 +954,13 @@ func (x *NodeMessage) GetEpoch() string {
 		return *x.Epoch
 	}
 	return ""
+}
+
+func (x *NodeMessage) GetBestEffort() bool {
+	if x != nil {
+		return x.BestEffort
+	}
+	return false
 }
 
 type isNodeMessage_Payload interface {
@@ -1941,7 +1950,12 @@ type SendMessageRequest struct {
 	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
 	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
 	// Requires a cluster, and cannot be combined with `destination`.
-	Topic         string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
+	Topic string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
+	// never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
+	// message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
+	// to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+	BestEffort    bool `protobuf:"varint,8,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2034,6 +2048,13 @@ func (x *SendMessageRequest) GetTopic() string {
 		return x.Topic
 	}
 	return ""
+}
+
+func (x *SendMessageRequest) GetBestEffort() bool {
+	if x != nil {
+		return x.BestEffort
+	}
+	return false
 }
 
 type isSendMessageRequest_Payload interface {
@@ -6740,7 +6761,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x03Gap\x12\x19\n" +
 	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
 	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
-	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\xcc\x03\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\xed\x03\n" +
 	"\vNodeMessage\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
@@ -6757,7 +6778,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fresume_token\x18\t \x01(\tR\vresumeToken\x12\x12\n" +
 	"\x04node\x18\n" +
 	" \x01(\tR\x04node\x12\x19\n" +
-	"\x05epoch\x18\v \x01(\tH\x01R\x05epoch\x88\x01\x01B\t\n" +
+	"\x05epoch\x18\v \x01(\tH\x01R\x05epoch\x88\x01\x01\x12\x1f\n" +
+	"\vbest_effort\x18\x0e \x01(\bR\n" +
+	"bestEffortB\t\n" +
 	"\apayloadB\b\n" +
 	"\x06_epoch\"j\n" +
 	"\x12VersionVectorEntry\x12\x16\n" +
@@ -6843,7 +6866,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
 	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\x12\x12\n" +
 	"\x04full\x18\x03 \x01(\bR\x04full\x12\x18\n" +
-	"\astalled\x18\x04 \x01(\bR\astalled\"\xfa\x01\n" +
+	"\astalled\x18\x04 \x01(\bR\astalled\"\x9b\x02\n" +
 	"\x12SendMessageRequest\x12\x14\n" +
 	"\x04text\x18\x01 \x01(\tH\x00R\x04text\x12\x14\n" +
 	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x12 \n" +
@@ -6852,7 +6875,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
 	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x14\n" +
-	"\x05topic\x18\a \x01(\tR\x05topicB\t\n" +
+	"\x05topic\x18\a \x01(\tR\x05topic\x12\x1f\n" +
+	"\vbest_effort\x18\b \x01(\bR\n" +
+	"bestEffortB\t\n" +
 	"\apayload\"\x85\x01\n" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +

@@ -665,6 +665,63 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
 }
 
+// The forms of a failure report.
+type FailureReportFormat int32
+
+const (
+	// A summary of about 40 lines.
+	FailureReportFormat_FAILURE_REPORT_FORMAT_UNSPECIFIED FailureReportFormat = 0
+	// The retained trace as text, with one event per line.
+	FailureReportFormat_FAILURE_REPORT_FORMAT_TRACE FailureReportFormat = 1
+	// The retained trace as a Lamport diagram, in a self-contained SVG document.
+	FailureReportFormat_FAILURE_REPORT_FORMAT_DIAGRAM FailureReportFormat = 2
+	// No text, for a caller that only checks a replay.
+	FailureReportFormat_FAILURE_REPORT_FORMAT_DIGEST_ONLY FailureReportFormat = 3
+)
+
+// Enum value maps for FailureReportFormat.
+var (
+	FailureReportFormat_name = map[int32]string{
+		0: "FAILURE_REPORT_FORMAT_UNSPECIFIED",
+		1: "FAILURE_REPORT_FORMAT_TRACE",
+		2: "FAILURE_REPORT_FORMAT_DIAGRAM",
+		3: "FAILURE_REPORT_FORMAT_DIGEST_ONLY",
+	}
+	FailureReportFormat_value = map[string]int32{
+		"FAILURE_REPORT_FORMAT_UNSPECIFIED": 0,
+		"FAILURE_REPORT_FORMAT_TRACE":       1,
+		"FAILURE_REPORT_FORMAT_DIAGRAM":     2,
+		"FAILURE_REPORT_FORMAT_DIGEST_ONLY": 3,
+	}
+)
+
+func (x FailureReportFormat) Enum() *FailureReportFormat {
+	p := new(FailureReportFormat)
+	*p = x
+	return p
+}
+
+func (x FailureReportFormat) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FailureReportFormat) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1alpha_network_proto_enumTypes[9].Descriptor()
+}
+
+func (FailureReportFormat) Type() protoreflect.EnumType {
+	return &file_peerster_v1alpha_network_proto_enumTypes[9]
+}
+
+func (x FailureReportFormat) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FailureReportFormat.Descriptor instead.
+func (FailureReportFormat) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
+}
+
 // A summary of a network's configuration and current state.
 type Network struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5608,6 +5665,9 @@ type RunEventLoopRequest struct {
 	// Optional. The timers that were canceled since the previous request. The client must ignore any further event for
 	// these timers.
 	CanceledTimerIds []uint32 `protobuf:"varint,3,rep,packed,name=canceled_timer_ids,json=canceledTimerIds,proto3" json:"canceled_timer_ids,omitempty"`
+	// Optional. The best-effort sends and log lines of the handlers since the previous request, in order. The server
+	// applies them at the current network time, before the action.
+	Outputs []*HandlerOutput `protobuf:"bytes,9,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	// Optional. The operation to perform. If unset, the response reports only the state of the network.
 	//
 	// Types that are valid to be assigned to Action:
@@ -5669,6 +5729,13 @@ func (x *RunEventLoopRequest) GetNewTimers() []*LoopTimer {
 func (x *RunEventLoopRequest) GetCanceledTimerIds() []uint32 {
 	if x != nil {
 		return x.CanceledTimerIds
+	}
+	return nil
+}
+
+func (x *RunEventLoopRequest) GetOutputs() []*HandlerOutput {
+	if x != nil {
+		return x.Outputs
 	}
 	return nil
 }
@@ -6035,6 +6102,264 @@ func (x *LoopTimer) GetHandler() string {
 	return ""
 }
 
+// Something that a handler has done and that needs no response.
+type HandlerOutput struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The task of the event that was being handled.
+	TaskId uint32 `protobuf:"varint,1,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
+	// Optional. The part of the request's `consumed_event_count` that the client had taken when the handler did this. The
+	// trace uses this number to put the output behind its cause.
+	ConsumedEventCount uint32 `protobuf:"varint,2,opt,name=consumed_event_count,json=consumedEventCount,proto3" json:"consumed_event_count,omitempty"`
+	// Required. The output.
+	//
+	// Types that are valid to be assigned to Output:
+	//
+	//	*HandlerOutput_Send
+	//	*HandlerOutput_Log
+	Output        isHandlerOutput_Output `protobuf_oneof:"output"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandlerOutput) Reset() {
+	*x = HandlerOutput{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandlerOutput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandlerOutput) ProtoMessage() {}
+
+func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandlerOutput.ProtoReflect.Descriptor instead.
+func (*HandlerOutput) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *HandlerOutput) GetTaskId() uint32 {
+	if x != nil {
+		return x.TaskId
+	}
+	return 0
+}
+
+func (x *HandlerOutput) GetConsumedEventCount() uint32 {
+	if x != nil {
+		return x.ConsumedEventCount
+	}
+	return 0
+}
+
+func (x *HandlerOutput) GetOutput() isHandlerOutput_Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *HandlerOutput) GetSend() *BestEffortSend {
+	if x != nil {
+		if x, ok := x.Output.(*HandlerOutput_Send); ok {
+			return x.Send
+		}
+	}
+	return nil
+}
+
+func (x *HandlerOutput) GetLog() *LogLine {
+	if x != nil {
+		if x, ok := x.Output.(*HandlerOutput_Log); ok {
+			return x.Log
+		}
+	}
+	return nil
+}
+
+type isHandlerOutput_Output interface {
+	isHandlerOutput_Output()
+}
+
+type HandlerOutput_Send struct {
+	// A best-effort message from the task's own node.
+	Send *BestEffortSend `protobuf:"bytes,3,opt,name=send,proto3,oneof"`
+}
+
+type HandlerOutput_Log struct {
+	// A line for the trace.
+	Log *LogLine `protobuf:"bytes,4,opt,name=log,proto3,oneof"`
+}
+
+func (*HandlerOutput_Send) isHandlerOutput_Output() {}
+
+func (*HandlerOutput_Log) isHandlerOutput_Output() {}
+
+// The equivalent of a SendMessage call with `best_effort`. If that call would fail, the request fails with its error,
+// unless the node has stopped.
+type BestEffortSend struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The name of the recipient.
+	Destination string `protobuf:"bytes,1,opt,name=destination,proto3" json:"destination,omitempty"`
+	// Required. The content of the message.
+	//
+	// Types that are valid to be assigned to Payload:
+	//
+	//	*BestEffortSend_Text
+	//	*BestEffortSend_Data
+	Payload       isBestEffortSend_Payload `protobuf_oneof:"payload"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BestEffortSend) Reset() {
+	*x = BestEffortSend{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BestEffortSend) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BestEffortSend) ProtoMessage() {}
+
+func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BestEffortSend.ProtoReflect.Descriptor instead.
+func (*BestEffortSend) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *BestEffortSend) GetDestination() string {
+	if x != nil {
+		return x.Destination
+	}
+	return ""
+}
+
+func (x *BestEffortSend) GetPayload() isBestEffortSend_Payload {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
+func (x *BestEffortSend) GetText() string {
+	if x != nil {
+		if x, ok := x.Payload.(*BestEffortSend_Text); ok {
+			return x.Text
+		}
+	}
+	return ""
+}
+
+func (x *BestEffortSend) GetData() []byte {
+	if x != nil {
+		if x, ok := x.Payload.(*BestEffortSend_Data); ok {
+			return x.Data
+		}
+	}
+	return nil
+}
+
+type isBestEffortSend_Payload interface {
+	isBestEffortSend_Payload()
+}
+
+type BestEffortSend_Text struct {
+	// The payload of a text message.
+	Text string `protobuf:"bytes,2,opt,name=text,proto3,oneof"`
+}
+
+type BestEffortSend_Data struct {
+	// The payload of a binary message. Requires a cluster.
+	Data []byte `protobuf:"bytes,3,opt,name=data,proto3,oneof"`
+}
+
+func (*BestEffortSend_Text) isBestEffortSend_Payload() {}
+
+func (*BestEffortSend_Data) isBestEffortSend_Payload() {}
+
+// A line that an application has logged.
+type LogLine struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. The name of the severity, such as "INFO".
+	Level string `protobuf:"bytes,1,opt,name=level,proto3" json:"level,omitempty"`
+	// Required. The text. The trace shortens a long text.
+	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogLine) Reset() {
+	*x = LogLine{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogLine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogLine) ProtoMessage() {}
+
+func (x *LogLine) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
+func (*LogLine) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *LogLine) GetLevel() string {
+	if x != nil {
+		return x.Level
+	}
+	return ""
+}
+
+func (x *LogLine) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // An API call that a handler makes to the loop's network or to one of its nodes.
 type HandlerCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6056,7 +6381,7 @@ type HandlerCall struct {
 
 func (x *HandlerCall) Reset() {
 	*x = HandlerCall{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6068,7 +6393,7 @@ func (x *HandlerCall) String() string {
 func (*HandlerCall) ProtoMessage() {}
 
 func (x *HandlerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6081,7 +6406,7 @@ func (x *HandlerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerCall.ProtoReflect.Descriptor instead.
 func (*HandlerCall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *HandlerCall) GetTaskId() uint32 {
@@ -6152,7 +6477,7 @@ type RunEventLoopResponse struct {
 
 func (x *RunEventLoopResponse) Reset() {
 	*x = RunEventLoopResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6164,7 +6489,7 @@ func (x *RunEventLoopResponse) String() string {
 func (*RunEventLoopResponse) ProtoMessage() {}
 
 func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6177,7 +6502,7 @@ func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopResponse.ProtoReflect.Descriptor instead.
 func (*RunEventLoopResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RunEventLoopResponse) GetState() *NetworkState {
@@ -6322,7 +6647,7 @@ type NetworkState struct {
 
 func (x *NetworkState) Reset() {
 	*x = NetworkState{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6334,7 +6659,7 @@ func (x *NetworkState) String() string {
 func (*NetworkState) ProtoMessage() {}
 
 func (x *NetworkState) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6347,7 +6672,7 @@ func (x *NetworkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkState.ProtoReflect.Descriptor instead.
 func (*NetworkState) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *NetworkState) GetNetworkId() string {
@@ -6384,7 +6709,7 @@ type LoopOpened struct {
 
 func (x *LoopOpened) Reset() {
 	*x = LoopOpened{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6396,7 +6721,7 @@ func (x *LoopOpened) String() string {
 func (*LoopOpened) ProtoMessage() {}
 
 func (x *LoopOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6409,7 +6734,7 @@ func (x *LoopOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpened.ProtoReflect.Descriptor instead.
 func (*LoopOpened) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *LoopOpened) GetSeed() uint64 {
@@ -6439,7 +6764,7 @@ type CallResult struct {
 
 func (x *CallResult) Reset() {
 	*x = CallResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6451,7 +6776,7 @@ func (x *CallResult) String() string {
 func (*CallResult) ProtoMessage() {}
 
 func (x *CallResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6464,7 +6789,7 @@ func (x *CallResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
 func (*CallResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CallResult) GetResponses() [][]byte {
@@ -6496,7 +6821,7 @@ type CallError struct {
 
 func (x *CallError) Reset() {
 	*x = CallError{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6508,7 +6833,7 @@ func (x *CallError) String() string {
 func (*CallError) ProtoMessage() {}
 
 func (x *CallError) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6521,7 +6846,7 @@ func (x *CallError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallError.ProtoReflect.Descriptor instead.
 func (*CallError) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *CallError) GetCode() int32 {
@@ -6556,7 +6881,7 @@ type LoopEventBatch struct {
 
 func (x *LoopEventBatch) Reset() {
 	*x = LoopEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6893,7 @@ func (x *LoopEventBatch) String() string {
 func (*LoopEventBatch) ProtoMessage() {}
 
 func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6906,7 @@ func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEventBatch.ProtoReflect.Descriptor instead.
 func (*LoopEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *LoopEventBatch) GetEvents() []*LoopEvent {
@@ -6615,7 +6940,7 @@ type LoopEvent struct {
 
 func (x *LoopEvent) Reset() {
 	*x = LoopEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6627,7 +6952,7 @@ func (x *LoopEvent) String() string {
 func (*LoopEvent) ProtoMessage() {}
 
 func (x *LoopEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6640,7 +6965,7 @@ func (x *LoopEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEvent.ProtoReflect.Descriptor instead.
 func (*LoopEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LoopEvent) GetTaskId() uint32 {
@@ -6811,7 +7136,7 @@ type ApplicationStarted struct {
 
 func (x *ApplicationStarted) Reset() {
 	*x = ApplicationStarted{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6823,7 +7148,7 @@ func (x *ApplicationStarted) String() string {
 func (*ApplicationStarted) ProtoMessage() {}
 
 func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6836,7 +7161,7 @@ func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStarted.ProtoReflect.Descriptor instead.
 func (*ApplicationStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ApplicationStarted) GetNode() string {
@@ -6888,7 +7213,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6900,7 +7225,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6913,7 +7238,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -6939,7 +7264,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6951,7 +7276,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6964,7 +7289,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -6981,7 +7306,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6993,7 +7318,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7006,7 +7331,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -7036,7 +7361,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7048,7 +7373,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7061,7 +7386,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -7098,7 +7423,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7110,7 +7435,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7123,7 +7448,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -7177,7 +7502,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7189,7 +7514,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7202,7 +7527,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -7261,7 +7586,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7273,7 +7598,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7286,7 +7611,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -7399,7 +7724,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7411,7 +7736,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7424,7 +7749,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -7462,7 +7787,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7474,7 +7799,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7487,7 +7812,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -7649,7 +7974,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7661,7 +7986,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7674,7 +7999,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -7717,7 +8042,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7729,7 +8054,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7742,7 +8067,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -7797,7 +8122,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7809,7 +8134,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7822,7 +8147,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -7866,7 +8191,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7878,7 +8203,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7891,7 +8216,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -7921,7 +8246,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7933,7 +8258,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7946,7 +8271,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -7978,7 +8303,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7990,7 +8315,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8003,7 +8328,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -8052,7 +8377,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8064,7 +8389,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8077,7 +8402,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -8153,7 +8478,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8165,7 +8490,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8178,7 +8503,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -8227,7 +8552,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8239,7 +8564,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8252,7 +8577,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -8298,7 +8623,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8310,7 +8635,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8323,7 +8648,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -8360,7 +8685,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8372,7 +8697,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8385,7 +8710,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -8430,7 +8755,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8442,7 +8767,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8455,7 +8780,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -8542,7 +8867,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8554,7 +8879,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8567,7 +8892,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -8630,7 +8955,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8642,7 +8967,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8655,7 +8980,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -8736,7 +9061,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8748,7 +9073,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8761,7 +9086,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -8835,7 +9160,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8847,7 +9172,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8860,7 +9185,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -8941,7 +9266,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8953,7 +9278,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8966,7 +9291,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -9003,7 +9328,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9015,7 +9340,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9028,7 +9353,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -9066,7 +9391,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9078,7 +9403,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9091,7 +9416,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -9151,7 +9476,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9163,7 +9488,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9176,7 +9501,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -9220,7 +9545,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9232,7 +9557,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9245,7 +9570,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -9301,7 +9626,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9313,7 +9638,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9326,7 +9651,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -9369,7 +9694,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9381,7 +9706,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9394,7 +9719,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -9417,7 +9742,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9429,7 +9754,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9442,7 +9767,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -9478,7 +9803,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9490,7 +9815,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9503,7 +9828,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -9554,7 +9879,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9566,7 +9891,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9579,7 +9904,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -9643,7 +9968,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9655,7 +9980,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9668,7 +9993,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -9740,7 +10065,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9752,7 +10077,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9765,7 +10090,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -9801,7 +10126,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9813,7 +10138,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9826,7 +10151,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -9923,7 +10248,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9935,7 +10260,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9948,7 +10273,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -10125,7 +10450,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10137,7 +10462,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10150,7 +10475,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -10202,7 +10527,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10214,7 +10539,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10227,7 +10552,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -10248,14 +10573,18 @@ func (x *CoverageTime) GetTime() *durationpb.Duration {
 type GetFailureReportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the network. Can be empty if the server has exactly one network.
-	Network       string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
+	// Optional. The form of the response's `text`. The default is the summary.
+	Format FailureReportFormat `protobuf:"varint,2,opt,name=format,proto3,enum=peerster.v1alpha.FailureReportFormat" json:"format,omitempty"`
+	// Optional. The `digest` of an earlier run that this run is meant to replay.
+	ExpectedDigest string `protobuf:"bytes,3,opt,name=expected_digest,json=expectedDigest,proto3" json:"expected_digest,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10267,7 +10596,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10280,7 +10609,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -10290,18 +10619,37 @@ func (x *GetFailureReportRequest) GetNetwork() string {
 	return ""
 }
 
+func (x *GetFailureReportRequest) GetFormat() FailureReportFormat {
+	if x != nil {
+		return x.Format
+	}
+	return FailureReportFormat_FAILURE_REPORT_FORMAT_UNSPECIFIED
+}
+
+func (x *GetFailureReportRequest) GetExpectedDigest() string {
+	if x != nil {
+		return x.ExpectedDigest
+	}
+	return ""
+}
+
 // Response message for NetworkService.GetFailureReport.
 type GetFailureReportResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The report, as human-readable lines. The format may change.
-	Text          string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// The report in the requested form, which has less than 4 MiB. The details of each form may change.
+	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// A short hash of the sends, deliveries and faults so far, in hexadecimal. Log lines and reads do not affect the hash.
+	// Empty unless the network is emulated.
+	Digest string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	// If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes.
+	ReplayNotice  string `protobuf:"bytes,3,opt,name=replay_notice,json=replayNotice,proto3" json:"replay_notice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10313,7 +10661,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10326,12 +10674,26 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *GetFailureReportResponse) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *GetFailureReportResponse) GetReplayNotice() string {
+	if x != nil {
+		return x.ReplayNotice
 	}
 	return ""
 }
@@ -10347,7 +10709,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10359,7 +10721,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10372,7 +10734,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -10396,7 +10758,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10408,7 +10770,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10421,7 +10783,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -10458,7 +10820,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10470,7 +10832,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10483,7 +10845,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -10862,12 +11224,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\tcondition\"f\n" +
 	"\x10RunUntilResponse\x12#\n" +
 	"\rcondition_met\x18\x01 \x01(\bR\fconditionMet\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\xb3\x03\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\xee\x03\n" +
 	"\x13RunEventLoopRequest\x120\n" +
 	"\x14consumed_event_count\x18\x01 \x01(\rR\x12consumedEventCount\x12:\n" +
 	"\n" +
 	"new_timers\x18\x02 \x03(\v2\x1b.peerster.v1alpha.LoopTimerR\tnewTimers\x12,\n" +
-	"\x12canceled_timer_ids\x18\x03 \x03(\rR\x10canceledTimerIds\x120\n" +
+	"\x12canceled_timer_ids\x18\x03 \x03(\rR\x10canceledTimerIds\x129\n" +
+	"\aoutputs\x18\t \x03(\v2\x1f.peerster.v1alpha.HandlerOutputR\aoutputs\x120\n" +
 	"\x04open\x18\x04 \x01(\v2\x1a.peerster.v1alpha.OpenLoopH\x00R\x04open\x12;\n" +
 	"\x05start\x18\x05 \x01(\v2#.peerster.v1alpha.StartApplicationsH\x00R\x05start\x122\n" +
 	"\x04next\x18\x06 \x01(\v2\x1c.peerster.v1alpha.NextEventsH\x00R\x04next\x123\n" +
@@ -10893,7 +11256,21 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\atask_id\x18\x02 \x01(\rR\x06taskId\x124\n" +
 	"\bdue_time\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\adueTime\x125\n" +
 	"\binterval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\binterval\x12\x18\n" +
-	"\ahandler\x18\x05 \x01(\tR\ahandler\"\xbb\x01\n" +
+	"\ahandler\x18\x05 \x01(\tR\ahandler\"\xcb\x01\n" +
+	"\rHandlerOutput\x12\x17\n" +
+	"\atask_id\x18\x01 \x01(\rR\x06taskId\x120\n" +
+	"\x14consumed_event_count\x18\x02 \x01(\rR\x12consumedEventCount\x126\n" +
+	"\x04send\x18\x03 \x01(\v2 .peerster.v1alpha.BestEffortSendH\x00R\x04send\x12-\n" +
+	"\x03log\x18\x04 \x01(\v2\x19.peerster.v1alpha.LogLineH\x00R\x03logB\b\n" +
+	"\x06output\"i\n" +
+	"\x0eBestEffortSend\x12 \n" +
+	"\vdestination\x18\x01 \x01(\tR\vdestination\x12\x14\n" +
+	"\x04text\x18\x02 \x01(\tH\x00R\x04text\x12\x14\n" +
+	"\x04data\x18\x03 \x01(\fH\x00R\x04dataB\t\n" +
+	"\apayload\"3\n" +
+	"\aLogLine\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\tR\x05level\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xbb\x01\n" +
 	"\vHandlerCall\x12\x17\n" +
 	"\atask_id\x18\x01 \x01(\rR\x06taskId\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
@@ -11215,11 +11592,15 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\rmissing_count\x18\x05 \x01(\x04R\fmissingCount\"Y\n" +
 	"\fCoverageTime\x12\x1a\n" +
 	"\bfraction\x18\x01 \x01(\x01R\bfraction\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"3\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\x9b\x01\n" +
 	"\x17GetFailureReportRequest\x12\x18\n" +
-	"\anetwork\x18\x01 \x01(\tR\anetwork\".\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\x12=\n" +
+	"\x06format\x18\x02 \x01(\x0e2%.peerster.v1alpha.FailureReportFormatR\x06format\x12'\n" +
+	"\x0fexpected_digest\x18\x03 \x01(\tR\x0eexpectedDigest\"k\n" +
 	"\x18GetFailureReportResponse\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text\",\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\x12#\n" +
+	"\rreplay_notice\x18\x03 \x01(\tR\freplayNotice\",\n" +
 	"\x10GetReplayRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\"_\n" +
 	"\x11GetReplayResponse\x120\n" +
@@ -11299,7 +11680,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
 	"\fOUTCOME_FAIL\x10\x02\x12\x13\n" +
-	"\x0fOUTCOME_INVALID\x10\x032\x81\x16\n" +
+	"\x0fOUTCOME_INVALID\x10\x03*\xa7\x01\n" +
+	"\x13FailureReportFormat\x12%\n" +
+	"!FAILURE_REPORT_FORMAT_UNSPECIFIED\x10\x00\x12\x1f\n" +
+	"\x1bFAILURE_REPORT_FORMAT_TRACE\x10\x01\x12!\n" +
+	"\x1dFAILURE_REPORT_FORMAT_DIAGRAM\x10\x02\x12%\n" +
+	"!FAILURE_REPORT_FORMAT_DIGEST_ONLY\x10\x032\x81\x16\n" +
 	"\x0eNetworkService\x12`\n" +
 	"\rCreateNetwork\x12&.peerster.v1alpha.CreateNetworkRequest\x1a'.peerster.v1alpha.CreateNetworkResponse\x12]\n" +
 	"\fListNetworks\x12%.peerster.v1alpha.ListNetworksRequest\x1a&.peerster.v1alpha.ListNetworksResponse\x12W\n" +
@@ -11352,8 +11738,8 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 	return file_peerster_v1alpha_network_proto_rawDescData
 }
 
-var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
+var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -11364,407 +11750,415 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(ObstacleKind)(0),                     // 6: peerster.v1alpha.ObstacleKind
 	(DeliveryStatus)(0),                   // 7: peerster.v1alpha.DeliveryStatus
 	(Outcome)(0),                          // 8: peerster.v1alpha.Outcome
-	(*Network)(nil),                       // 9: peerster.v1alpha.Network
-	(*NetworkNode)(nil),                   // 10: peerster.v1alpha.NetworkNode
-	(*NetworkLink)(nil),                   // 11: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),                 // 12: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),                 // 13: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),                    // 14: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),                  // 15: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),                   // 16: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),              // 17: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),                // 18: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),                // 19: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),              // 20: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),                     // 21: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                         // 22: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),                 // 23: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),               // 24: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                       // 25: peerster.v1alpha.NewNode
-	(*Topology)(nil),                      // 26: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                      // 27: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),                  // 28: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),          // 29: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),                  // 30: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 31: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 32: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 33: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 34: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 35: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 36: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 37: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 38: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 39: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 40: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 41: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 42: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 43: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 44: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 45: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 46: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 47: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 48: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 49: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 50: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 51: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 52: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 53: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 54: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 55: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 56: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 57: peerster.v1alpha.RemoveLinksResponse
-	(*AddFaultsRequest)(nil),              // 58: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 59: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 60: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 61: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 62: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 63: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 64: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 65: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 66: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 67: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 68: peerster.v1alpha.RunTimelineRequest
-	(*RunTimelineResponse)(nil),           // 69: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 70: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 71: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 72: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 73: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 74: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 75: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 76: peerster.v1alpha.RunUntilResponse
-	(*RunEventLoopRequest)(nil),           // 77: peerster.v1alpha.RunEventLoopRequest
-	(*OpenLoop)(nil),                      // 78: peerster.v1alpha.OpenLoop
-	(*StartApplications)(nil),             // 79: peerster.v1alpha.StartApplications
-	(*NextEvents)(nil),                    // 80: peerster.v1alpha.NextEvents
-	(*LoopTimer)(nil),                     // 81: peerster.v1alpha.LoopTimer
-	(*HandlerCall)(nil),                   // 82: peerster.v1alpha.HandlerCall
-	(*RunEventLoopResponse)(nil),          // 83: peerster.v1alpha.RunEventLoopResponse
-	(*NetworkState)(nil),                  // 84: peerster.v1alpha.NetworkState
-	(*LoopOpened)(nil),                    // 85: peerster.v1alpha.LoopOpened
-	(*CallResult)(nil),                    // 86: peerster.v1alpha.CallResult
-	(*CallError)(nil),                     // 87: peerster.v1alpha.CallError
-	(*LoopEventBatch)(nil),                // 88: peerster.v1alpha.LoopEventBatch
-	(*LoopEvent)(nil),                     // 89: peerster.v1alpha.LoopEvent
-	(*ApplicationStarted)(nil),            // 90: peerster.v1alpha.ApplicationStarted
-	(*SetSpeedRequest)(nil),               // 91: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 92: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 93: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 94: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 95: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 96: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 97: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 98: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 99: peerster.v1alpha.NetworkEvent
-	(*MemberEvent)(nil),                   // 100: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 101: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 102: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 103: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 104: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 105: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 106: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 107: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 108: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 109: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 110: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 111: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 112: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 113: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 114: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 115: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 116: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 117: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 118: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 119: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 120: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 121: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 122: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 123: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 124: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 125: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 126: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 127: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 128: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 129: peerster.v1alpha.NetworkReport
-	(*MembershipReport)(nil),              // 130: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 131: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 132: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 133: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 134: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 135: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 136: peerster.v1alpha.Replay
-	nil,                                   // 137: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 138: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 139: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 140: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 141: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 142: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 143: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 144: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 145: peerster.v1.VersionVectorEntry
-	(*peersterv1.Heartbeat)(nil),          // 146: peerster.v1.Heartbeat
-	(*peersterv1.NodeMessage)(nil),        // 147: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 148: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 149: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 150: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 151: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 152: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 153: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 154: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 155: peerster.v1.MemberChangeReason
+	(FailureReportFormat)(0),              // 9: peerster.v1alpha.FailureReportFormat
+	(*Network)(nil),                       // 10: peerster.v1alpha.Network
+	(*NetworkNode)(nil),                   // 11: peerster.v1alpha.NetworkNode
+	(*NetworkLink)(nil),                   // 12: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 13: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 14: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 15: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 16: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 17: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 18: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 19: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 20: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 21: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 22: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 23: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 24: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 25: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 26: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 27: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 28: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 29: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 30: peerster.v1alpha.CreateNetworkRequest
+	(*AttachedNode)(nil),                  // 31: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 32: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 33: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 34: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 35: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 36: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 37: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 38: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 39: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 40: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 41: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 42: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 43: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 44: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 45: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 46: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 47: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 48: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 49: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 50: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 51: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 52: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 53: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 54: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 55: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 56: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 57: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 58: peerster.v1alpha.RemoveLinksResponse
+	(*AddFaultsRequest)(nil),              // 59: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 60: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 61: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 62: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 63: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 64: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 65: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 66: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 67: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 68: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 69: peerster.v1alpha.RunTimelineRequest
+	(*RunTimelineResponse)(nil),           // 70: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 71: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 72: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 73: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 74: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 75: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 76: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 77: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 78: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 79: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 80: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 81: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 82: peerster.v1alpha.LoopTimer
+	(*HandlerOutput)(nil),                 // 83: peerster.v1alpha.HandlerOutput
+	(*BestEffortSend)(nil),                // 84: peerster.v1alpha.BestEffortSend
+	(*LogLine)(nil),                       // 85: peerster.v1alpha.LogLine
+	(*HandlerCall)(nil),                   // 86: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 87: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 88: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 89: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 90: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 91: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 92: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 93: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 94: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 95: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 96: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 97: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 98: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 99: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 100: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 101: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 102: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 103: peerster.v1alpha.NetworkEvent
+	(*MemberEvent)(nil),                   // 104: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 105: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 106: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 107: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 108: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 109: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 110: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 111: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 112: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 113: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 114: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 115: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 116: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 117: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 118: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 119: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 120: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 121: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 122: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 123: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 124: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 125: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 126: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 127: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 128: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 129: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 130: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 131: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 132: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 133: peerster.v1alpha.NetworkReport
+	(*MembershipReport)(nil),              // 134: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 135: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 136: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 137: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 138: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 139: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 140: peerster.v1alpha.Replay
+	nil,                                   // 141: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 142: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 143: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 144: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 145: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 146: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 147: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 148: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 149: peerster.v1.VersionVectorEntry
+	(*peersterv1.Heartbeat)(nil),          // 150: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 151: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 152: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 153: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 154: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 155: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 156: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 157: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 158: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 159: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	142, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	143, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	146, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	147, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	12,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	142, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	15,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	16,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	17,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	142, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	142, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	142, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	142, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	142, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	142, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	142, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	13,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	18,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	14,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	19,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	20,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	21,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	142, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	142, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	142, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	142, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	23,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	13,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	146, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	16,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	17,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	18,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	146, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	146, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	146, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	146, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	146, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	146, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	146, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	14,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	19,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	15,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	20,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	21,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	22,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	146, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	146, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	146, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	146, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	24,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	137, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	24,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	11,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	141, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	25,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	12,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	15,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
 	0,   // 34: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	26,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	27,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	25,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	138, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	28,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	24,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	139, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	30,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	140, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	9,   // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	9,   // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	9,   // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	10,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	22,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	144, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	22,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
-	10,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	25,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	10,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	27,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	28,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	26,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	142, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	29,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	25,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	143, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	31,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	144, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	10,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	10,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	10,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	11,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	148, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	23,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	11,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	26,  // 54: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	11,  // 55: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 56: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 57: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 58: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 59: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	10,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	11,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	22,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	22,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	12,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 60: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	13,  // 61: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 62: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 63: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	12,  // 64: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	23,  // 65: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	23,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	13,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 68: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	142, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	22,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	65,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	12,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	66,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	12,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	25,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	12,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	11,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	64,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	67,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	142, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	142, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	142, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	12,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	145, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	95,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	72,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	73,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	74,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	142, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	142, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	81,  // 93: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	78,  // 94: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	79,  // 95: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	80,  // 96: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	82,  // 97: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	142, // 98: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	12,  // 99: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	142, // 100: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	142, // 101: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	142, // 102: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	142, // 103: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	84,  // 104: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	88,  // 105: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	85,  // 106: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	86,  // 107: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	87,  // 108: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	146, // 109: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	142, // 110: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	143, // 111: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	87,  // 112: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	89,  // 113: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	90,  // 114: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	86,  // 115: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	147, // 116: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	148, // 117: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	149, // 118: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	150, // 119: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	142, // 120: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	142, // 121: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	145, // 122: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 123: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	151, // 124: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	95,  // 125: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	142, // 126: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	152, // 127: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	98,  // 128: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	106, // 129: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	146, // 130: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	99,  // 131: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	142, // 132: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	101, // 133: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	102, // 134: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 135: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	103, // 136: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	104, // 137: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	153, // 138: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	100, // 139: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	154, // 140: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	155, // 141: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	142, // 142: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	142, // 143: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	142, // 144: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	105, // 145: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	107, // 146: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	109, // 147: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	110, // 148: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 149: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	11,  // 150: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	113, // 151: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	111, // 152: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	114, // 153: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 154: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	11,  // 155: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	142, // 156: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	142, // 157: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	115, // 158: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	115, // 159: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	120, // 160: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	142, // 161: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	142, // 162: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	129, // 163: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	125, // 164: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	8,   // 165: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	126, // 166: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	141, // 167: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	142, // 168: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	128, // 169: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	127, // 170: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	142, // 171: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	142, // 172: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 173: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	142, // 174: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	131, // 175: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	105, // 176: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	142, // 177: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	130, // 178: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	142, // 179: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	142, // 180: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	136, // 181: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	29,  // 182: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	67,  // 183: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	142, // 184: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	29,  // 185: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	32,  // 186: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	34,  // 187: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	36,  // 188: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	38,  // 189: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	40,  // 190: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	42,  // 191: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	44,  // 192: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	46,  // 193: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	48,  // 194: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	50,  // 195: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	52,  // 196: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	54,  // 197: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	56,  // 198: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	58,  // 199: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	60,  // 200: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	62,  // 201: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	68,  // 202: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	70,  // 203: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	75,  // 204: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	77,  // 205: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	91,  // 206: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	93,  // 207: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	96,  // 208: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	108, // 209: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	116, // 210: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	118, // 211: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	121, // 212: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	123, // 213: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	134, // 214: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	132, // 215: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	31,  // 216: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	33,  // 217: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	35,  // 218: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	37,  // 219: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	39,  // 220: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	41,  // 221: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	43,  // 222: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	45,  // 223: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	47,  // 224: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	49,  // 225: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	51,  // 226: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	53,  // 227: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	55,  // 228: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	57,  // 229: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	59,  // 230: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	61,  // 231: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	63,  // 232: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	69,  // 233: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	71,  // 234: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	76,  // 235: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	83,  // 236: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	92,  // 237: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	94,  // 238: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	97,  // 239: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	112, // 240: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	117, // 241: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	119, // 242: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	122, // 243: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	124, // 244: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	135, // 245: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	133, // 246: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	216, // [216:247] is the sub-list for method output_type
-	185, // [185:216] is the sub-list for method input_type
-	185, // [185:185] is the sub-list for extension type_name
-	185, // [185:185] is the sub-list for extension extendee
-	0,   // [0:185] is the sub-list for field type_name
+	146, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	23,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	66,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	13,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	67,  // 73: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	13,  // 74: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	13,  // 75: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	26,  // 76: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	13,  // 77: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 78: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	12,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	65,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	68,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	146, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	146, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	146, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	13,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	149, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	99,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	73,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	74,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	75,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	146, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	146, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	82,  // 93: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	83,  // 94: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	79,  // 95: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	80,  // 96: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	81,  // 97: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	86,  // 98: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	146, // 99: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	13,  // 100: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	146, // 101: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	146, // 102: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	146, // 103: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	84,  // 104: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	85,  // 105: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	146, // 106: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	88,  // 107: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	92,  // 108: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	89,  // 109: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	90,  // 110: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	91,  // 111: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	150, // 112: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	146, // 113: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	147, // 114: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	91,  // 115: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	93,  // 116: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	94,  // 117: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	90,  // 118: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	151, // 119: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	152, // 120: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	153, // 121: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	154, // 122: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	146, // 123: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	146, // 124: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	149, // 125: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 126: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	155, // 127: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	99,  // 128: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	146, // 129: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	156, // 130: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	102, // 131: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	110, // 132: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	150, // 133: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	103, // 134: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	146, // 135: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	105, // 136: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	106, // 137: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 138: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	107, // 139: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	108, // 140: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	157, // 141: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	104, // 142: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	158, // 143: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	159, // 144: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	146, // 145: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	146, // 146: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	146, // 147: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	109, // 148: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	111, // 149: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	113, // 150: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	114, // 151: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 152: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	12,  // 153: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	117, // 154: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	115, // 155: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	118, // 156: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 157: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	12,  // 158: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	146, // 159: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	146, // 160: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	119, // 161: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	119, // 162: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	124, // 163: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	146, // 164: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	146, // 165: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	133, // 166: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	129, // 167: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	8,   // 168: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	130, // 169: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	145, // 170: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	146, // 171: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	132, // 172: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	131, // 173: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	146, // 174: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	146, // 175: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 176: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	146, // 177: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	135, // 178: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	109, // 179: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	146, // 180: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	134, // 181: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	146, // 182: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	146, // 183: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	9,   // 184: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	140, // 185: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	30,  // 186: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	68,  // 187: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	146, // 188: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	30,  // 189: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	33,  // 190: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	35,  // 191: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	37,  // 192: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	39,  // 193: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	41,  // 194: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	43,  // 195: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	45,  // 196: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	47,  // 197: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	49,  // 198: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	51,  // 199: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	53,  // 200: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	55,  // 201: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	57,  // 202: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	59,  // 203: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	61,  // 204: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	63,  // 205: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	69,  // 206: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	71,  // 207: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	76,  // 208: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	78,  // 209: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	95,  // 210: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	97,  // 211: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	100, // 212: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	112, // 213: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	120, // 214: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	122, // 215: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	125, // 216: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	127, // 217: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	138, // 218: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	136, // 219: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	32,  // 220: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	34,  // 221: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	36,  // 222: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	38,  // 223: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	40,  // 224: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	42,  // 225: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	44,  // 226: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	46,  // 227: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	48,  // 228: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	50,  // 229: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	52,  // 230: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	54,  // 231: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	56,  // 232: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	58,  // 233: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	60,  // 234: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	62,  // 235: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	64,  // 236: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	70,  // 237: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	72,  // 238: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	77,  // 239: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	87,  // 240: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	96,  // 241: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	98,  // 242: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	101, // 243: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	116, // 244: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	121, // 245: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	123, // 246: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	126, // 247: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	128, // 248: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	139, // 249: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	137, // 250: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	220, // [220:251] is the sub-list for method output_type
+	189, // [189:220] is the sub-list for method input_type
+	189, // [189:189] is the sub-list for extension type_name
+	189, // [189:189] is the sub-list for extension extendee
+	0,   // [0:189] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -11824,7 +12218,15 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopRequest_Call)(nil),
 		(*RunEventLoopRequest_Interrupt)(nil),
 	}
+	file_peerster_v1alpha_network_proto_msgTypes[73].OneofWrappers = []any{
+		(*HandlerOutput_Send)(nil),
+		(*HandlerOutput_Log)(nil),
+	}
 	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
+		(*BestEffortSend_Text)(nil),
+		(*BestEffortSend_Data)(nil),
+	}
+	file_peerster_v1alpha_network_proto_msgTypes[77].OneofWrappers = []any{
 		(*RunEventLoopResponse_Opened)(nil),
 		(*RunEventLoopResponse_Result)(nil),
 		(*RunEventLoopResponse_DeadlineReached)(nil),
@@ -11832,7 +12234,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_Error)(nil),
 		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[80].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[83].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
 		(*LoopEvent_Stopped)(nil),
 		(*LoopEvent_Resumed)(nil),
@@ -11842,14 +12244,14 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*LoopEvent_MemberChange)(nil),
 		(*LoopEvent_CaughtUp)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[88].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[91].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 		(*WatchNetworkResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[90].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[93].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -11858,18 +12260,18 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Trace)(nil),
 		(*NetworkEvent_Member)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[93].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[98].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[104].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[106].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[96].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[101].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[107].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[109].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[112].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   133,
+			NumEnums:      10,
+			NumMessages:   136,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

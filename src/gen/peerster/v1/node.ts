@@ -808,7 +808,11 @@ export interface NodeMessage {
    * In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
    * Outside a cluster, the field is not set.
    */
-  epoch?: string | undefined;
+  epoch?:
+    | string
+    | undefined;
+  /** True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0. */
+  bestEffort: boolean;
 }
 
 /** An entry in a version vector, which summarizes the rumors that a node has from one origin. */
@@ -1082,6 +1086,13 @@ export interface SendMessageRequest {
    * Requires a cluster, and cannot be combined with `destination`.
    */
   topic: string;
+  /**
+   * Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
+   * never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
+   * message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
+   * to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+   */
+  bestEffort: boolean;
 }
 
 /** Response message for NodeService.SendMessage. */
@@ -2149,6 +2160,7 @@ function createBaseNodeMessage(): NodeMessage {
     resumeToken: "",
     node: "",
     epoch: undefined,
+    bestEffort: false,
   };
 }
 
@@ -2198,6 +2210,9 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     }
     if (message.epoch !== undefined) {
       writer.uint32(90).string(message.epoch);
+    }
+    if (message.bestEffort !== false) {
+      writer.uint32(112).bool(message.bestEffort);
     }
     return writer;
   },
@@ -2327,6 +2342,14 @@ export const NodeMessage: MessageFns<NodeMessage> = {
             message.epoch = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.bestEffort = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2367,6 +2390,11 @@ export const NodeMessage: MessageFns<NodeMessage> = {
         : "",
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
+      bestEffort: isSet(object.bestEffort)
+        ? globalThis.Boolean(object.bestEffort)
+        : isSet(object.best_effort)
+        ? globalThis.Boolean(object.best_effort)
+        : false,
     };
   },
 
@@ -2414,6 +2442,9 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     if (message.epoch !== undefined) {
       obj.epoch = message.epoch;
     }
+    if (message.bestEffort !== false) {
+      obj.bestEffort = message.bestEffort;
+    }
     return obj;
   },
 
@@ -2438,6 +2469,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     message.resumeToken = object.resumeToken ?? "";
     message.node = object.node ?? "";
     message.epoch = object.epoch ?? undefined;
+    message.bestEffort = object.bestEffort ?? false;
     return message;
   },
 };
@@ -4226,7 +4258,16 @@ export const NodeStorage: MessageFns<NodeStorage> = {
 };
 
 function createBaseSendMessageRequest(): SendMessageRequest {
-  return { text: "", data: undefined, destination: "", requestId: "", minReplicas: 0, timeout: undefined, topic: "" };
+  return {
+    text: "",
+    data: undefined,
+    destination: "",
+    requestId: "",
+    minReplicas: 0,
+    timeout: undefined,
+    topic: "",
+    bestEffort: false,
+  };
 }
 
 export const SendMessageRequest: MessageFns<SendMessageRequest> = {
@@ -4251,6 +4292,9 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     }
     if (message.topic !== "") {
       writer.uint32(58).string(message.topic);
+    }
+    if (message.bestEffort !== false) {
+      writer.uint32(64).bool(message.bestEffort);
     }
     return writer;
   },
@@ -4324,6 +4368,14 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             message.topic = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.bestEffort = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4353,6 +4405,11 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
         : 0,
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
       topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
+      bestEffort: isSet(object.bestEffort)
+        ? globalThis.Boolean(object.bestEffort)
+        : isSet(object.best_effort)
+        ? globalThis.Boolean(object.best_effort)
+        : false,
     };
   },
 
@@ -4379,6 +4436,9 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     if (message.topic !== "") {
       obj.topic = message.topic;
     }
+    if (message.bestEffort !== false) {
+      obj.bestEffort = message.bestEffort;
+    }
     return obj;
   },
 
@@ -4396,6 +4456,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
       ? Duration.fromPartial(object.timeout)
       : undefined;
     message.topic = object.topic ?? "";
+    message.bestEffort = object.bestEffort ?? false;
     return message;
   },
 };

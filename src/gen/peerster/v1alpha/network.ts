@@ -696,6 +696,56 @@ export function outcomeToJSON(object: Outcome): string {
   }
 }
 
+/** The forms of a failure report. */
+export enum FailureReportFormat {
+  /** FAILURE_REPORT_FORMAT_UNSPECIFIED - A summary of about 40 lines. */
+  FAILURE_REPORT_FORMAT_UNSPECIFIED = 0,
+  /** FAILURE_REPORT_FORMAT_TRACE - The retained trace as text, with one event per line. */
+  FAILURE_REPORT_FORMAT_TRACE = 1,
+  /** FAILURE_REPORT_FORMAT_DIAGRAM - The retained trace as a Lamport diagram, in a self-contained SVG document. */
+  FAILURE_REPORT_FORMAT_DIAGRAM = 2,
+  /** FAILURE_REPORT_FORMAT_DIGEST_ONLY - No text, for a caller that only checks a replay. */
+  FAILURE_REPORT_FORMAT_DIGEST_ONLY = 3,
+  UNRECOGNIZED = -1,
+}
+
+export function failureReportFormatFromJSON(object: any): FailureReportFormat {
+  switch (object) {
+    case 0:
+    case "FAILURE_REPORT_FORMAT_UNSPECIFIED":
+      return FailureReportFormat.FAILURE_REPORT_FORMAT_UNSPECIFIED;
+    case 1:
+    case "FAILURE_REPORT_FORMAT_TRACE":
+      return FailureReportFormat.FAILURE_REPORT_FORMAT_TRACE;
+    case 2:
+    case "FAILURE_REPORT_FORMAT_DIAGRAM":
+      return FailureReportFormat.FAILURE_REPORT_FORMAT_DIAGRAM;
+    case 3:
+    case "FAILURE_REPORT_FORMAT_DIGEST_ONLY":
+      return FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return FailureReportFormat.UNRECOGNIZED;
+  }
+}
+
+export function failureReportFormatToJSON(object: FailureReportFormat): string {
+  switch (object) {
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_UNSPECIFIED:
+      return "FAILURE_REPORT_FORMAT_UNSPECIFIED";
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_TRACE:
+      return "FAILURE_REPORT_FORMAT_TRACE";
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_DIAGRAM:
+      return "FAILURE_REPORT_FORMAT_DIAGRAM";
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY:
+      return "FAILURE_REPORT_FORMAT_DIGEST_ONLY";
+    case FailureReportFormat.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** A summary of a network's configuration and current state. */
 export interface Network {
   /** The name of the network, which is unique on its server. */
@@ -1780,6 +1830,11 @@ export interface RunEventLoopRequest {
    * these timers.
    */
   canceledTimerIds: number[];
+  /**
+   * Optional. The best-effort sends and log lines of the handlers since the previous request, in order. The server
+   * applies them at the current network time, before the action.
+   */
+  outputs: HandlerOutput[];
   /** Optional. The operation to perform. If unset, the response reports only the state of the network. */
   action:
     | //
@@ -1862,6 +1917,52 @@ export interface LoopTimer {
     | undefined;
   /** Optional. A description of the timer's callback for error messages, such as "the timer tick of n1". */
   handler: string;
+}
+
+/** Something that a handler has done and that needs no response. */
+export interface HandlerOutput {
+  /** Required. The task of the event that was being handled. */
+  taskId: number;
+  /**
+   * Optional. The part of the request's `consumed_event_count` that the client had taken when the handler did this. The
+   * trace uses this number to put the output behind its cause.
+   */
+  consumedEventCount: number;
+  /** Required. The output. */
+  output:
+    | //
+    /** A best-effort message from the task's own node. */
+    { $case: "send"; value: BestEffortSend }
+    | //
+    /** A line for the trace. */
+    { $case: "log"; value: LogLine }
+    | undefined;
+}
+
+/**
+ * The equivalent of a SendMessage call with `best_effort`. If that call would fail, the request fails with its error,
+ * unless the node has stopped.
+ */
+export interface BestEffortSend {
+  /** Required. The name of the recipient. */
+  destination: string;
+  /** Required. The content of the message. */
+  payload:
+    | //
+    /** The payload of a text message. */
+    { $case: "text"; value: string }
+    | //
+    /** The payload of a binary message. Requires a cluster. */
+    { $case: "data"; value: Uint8Array }
+    | undefined;
+}
+
+/** A line that an application has logged. */
+export interface LogLine {
+  /** Optional. The name of the severity, such as "INFO". */
+  level: string;
+  /** Required. The text. The trace shortens a long text. */
+  text: string;
 }
 
 /** An API call that a handler makes to the loop's network or to one of its nodes. */
@@ -2735,12 +2836,23 @@ export interface CoverageTime {
 export interface GetFailureReportRequest {
   /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
+  /** Optional. The form of the response's `text`. The default is the summary. */
+  format: FailureReportFormat;
+  /** Optional. The `digest` of an earlier run that this run is meant to replay. */
+  expectedDigest: string;
 }
 
 /** Response message for NetworkService.GetFailureReport. */
 export interface GetFailureReportResponse {
-  /** The report, as human-readable lines. The format may change. */
+  /** The report in the requested form, which has less than 4 MiB. The details of each form may change. */
   text: string;
+  /**
+   * A short hash of the sends, deliveries and faults so far, in hexadecimal. Log lines and reads do not affect the hash.
+   * Empty unless the network is emulated.
+   */
+  digest: string;
+  /** If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes. */
+  replayNotice: string;
 }
 
 /** Request message for NetworkService.GetReplay. */
@@ -10927,7 +11039,7 @@ export const RunUntilResponse: MessageFns<RunUntilResponse> = {
 };
 
 function createBaseRunEventLoopRequest(): RunEventLoopRequest {
-  return { consumedEventCount: 0, newTimers: [], canceledTimerIds: [], action: undefined };
+  return { consumedEventCount: 0, newTimers: [], canceledTimerIds: [], outputs: [], action: undefined };
 }
 
 export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
@@ -10944,6 +11056,9 @@ export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    for (const v of message.outputs) {
+      HandlerOutput.encode(v!, writer.uint32(74).fork()).join();
     }
     switch (message.action?.$case) {
       case "open":
@@ -11011,6 +11126,14 @@ export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
             }
 
             break;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.outputs.push(HandlerOutput.decode(reader, reader.uint32()));
+            continue;
           }
           case 4: {
             if (tag !== 34) {
@@ -11081,6 +11204,9 @@ export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
         : globalThis.Array.isArray(object?.canceled_timer_ids)
         ? object.canceled_timer_ids.map((e: any) => globalThis.Number(e))
         : [],
+      outputs: globalThis.Array.isArray(object?.outputs)
+        ? object.outputs.map((e: any) => HandlerOutput.fromJSON(e))
+        : [],
       action: isSet(object.open)
         ? { $case: "open", value: OpenLoop.fromJSON(object.open) }
         : isSet(object.start)
@@ -11106,6 +11232,9 @@ export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
     if (message.canceledTimerIds?.length) {
       obj.canceledTimerIds = message.canceledTimerIds.map((e) => Math.round(e));
     }
+    if (message.outputs?.length) {
+      obj.outputs = message.outputs.map((e) => HandlerOutput.toJSON(e));
+    }
     if (message.action?.$case === "open") {
       obj.open = OpenLoop.toJSON(message.action.value);
     } else if (message.action?.$case === "start") {
@@ -11128,6 +11257,7 @@ export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
     message.consumedEventCount = object.consumedEventCount ?? 0;
     message.newTimers = object.newTimers?.map((e) => LoopTimer.fromPartial(e)) || [];
     message.canceledTimerIds = object.canceledTimerIds?.map((e) => e) || [];
+    message.outputs = object.outputs?.map((e) => HandlerOutput.fromPartial(e)) || [];
     switch (object.action?.$case) {
       case "open": {
         if (object.action?.value !== undefined && object.action?.value !== null) {
@@ -11614,6 +11744,349 @@ export const LoopTimer: MessageFns<LoopTimer> = {
       ? Duration.fromPartial(object.interval)
       : undefined;
     message.handler = object.handler ?? "";
+    return message;
+  },
+};
+
+function createBaseHandlerOutput(): HandlerOutput {
+  return { taskId: 0, consumedEventCount: 0, output: undefined };
+}
+
+export const HandlerOutput: MessageFns<HandlerOutput> = {
+  encode(message: HandlerOutput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.taskId !== 0) {
+      writer.uint32(8).uint32(message.taskId);
+    }
+    if (message.consumedEventCount !== 0) {
+      writer.uint32(16).uint32(message.consumedEventCount);
+    }
+    switch (message.output?.$case) {
+      case "send":
+        BestEffortSend.encode(message.output.value, writer.uint32(26).fork()).join();
+        break;
+      case "log":
+        LogLine.encode(message.output.value, writer.uint32(34).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HandlerOutput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHandlerOutput();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.taskId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.consumedEventCount = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.output = { $case: "send", value: BestEffortSend.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.output = { $case: "log", value: LogLine.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): HandlerOutput {
+    return {
+      taskId: isSet(object.taskId)
+        ? globalThis.Number(object.taskId)
+        : isSet(object.task_id)
+        ? globalThis.Number(object.task_id)
+        : 0,
+      consumedEventCount: isSet(object.consumedEventCount)
+        ? globalThis.Number(object.consumedEventCount)
+        : isSet(object.consumed_event_count)
+        ? globalThis.Number(object.consumed_event_count)
+        : 0,
+      output: isSet(object.send)
+        ? { $case: "send", value: BestEffortSend.fromJSON(object.send) }
+        : isSet(object.log)
+        ? { $case: "log", value: LogLine.fromJSON(object.log) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: HandlerOutput): unknown {
+    const obj: any = {};
+    if (message.taskId !== 0) {
+      obj.taskId = Math.round(message.taskId);
+    }
+    if (message.consumedEventCount !== 0) {
+      obj.consumedEventCount = Math.round(message.consumedEventCount);
+    }
+    if (message.output?.$case === "send") {
+      obj.send = BestEffortSend.toJSON(message.output.value);
+    } else if (message.output?.$case === "log") {
+      obj.log = LogLine.toJSON(message.output.value);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<HandlerOutput>): HandlerOutput {
+    return HandlerOutput.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HandlerOutput>): HandlerOutput {
+    const message = createBaseHandlerOutput();
+    message.taskId = object.taskId ?? 0;
+    message.consumedEventCount = object.consumedEventCount ?? 0;
+    switch (object.output?.$case) {
+      case "send": {
+        if (object.output?.value !== undefined && object.output?.value !== null) {
+          message.output = { $case: "send", value: BestEffortSend.fromPartial(object.output.value) };
+        }
+        break;
+      }
+      case "log": {
+        if (object.output?.value !== undefined && object.output?.value !== null) {
+          message.output = { $case: "log", value: LogLine.fromPartial(object.output.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseBestEffortSend(): BestEffortSend {
+  return { destination: "", payload: undefined };
+}
+
+export const BestEffortSend: MessageFns<BestEffortSend> = {
+  encode(message: BestEffortSend, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.destination !== "") {
+      writer.uint32(10).string(message.destination);
+    }
+    switch (message.payload?.$case) {
+      case "text":
+        writer.uint32(18).string(message.payload.value);
+        break;
+      case "data":
+        writer.uint32(26).bytes(message.payload.value);
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BestEffortSend {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBestEffortSend();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.destination = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.payload = { $case: "text", value: reader.string() };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.payload = { $case: "data", value: reader.bytes() };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BestEffortSend {
+    return {
+      destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
+      payload: isSet(object.text)
+        ? { $case: "text", value: globalThis.String(object.text) }
+        : isSet(object.data)
+        ? { $case: "data", value: bytesFromBase64(object.data) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: BestEffortSend): unknown {
+    const obj: any = {};
+    if (message.destination !== "") {
+      obj.destination = message.destination;
+    }
+    if (message.payload?.$case === "text") {
+      obj.text = message.payload.value;
+    } else if (message.payload?.$case === "data") {
+      obj.data = base64FromBytes(message.payload.value);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<BestEffortSend>): BestEffortSend {
+    return BestEffortSend.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BestEffortSend>): BestEffortSend {
+    const message = createBaseBestEffortSend();
+    message.destination = object.destination ?? "";
+    switch (object.payload?.$case) {
+      case "text": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "text", value: object.payload.value };
+        }
+        break;
+      }
+      case "data": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "data", value: object.payload.value };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseLogLine(): LogLine {
+  return { level: "", text: "" };
+}
+
+export const LogLine: MessageFns<LogLine> = {
+  encode(message: LogLine, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.level !== "") {
+      writer.uint32(10).string(message.level);
+    }
+    if (message.text !== "") {
+      writer.uint32(18).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LogLine {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLogLine();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.level = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): LogLine {
+    return {
+      level: isSet(object.level) ? globalThis.String(object.level) : "",
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+    };
+  },
+
+  toJSON(message: LogLine): unknown {
+    const obj: any = {};
+    if (message.level !== "") {
+      obj.level = message.level;
+    }
+    if (message.text !== "") {
+      obj.text = message.text;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<LogLine>): LogLine {
+    return LogLine.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LogLine>): LogLine {
+    const message = createBaseLogLine();
+    message.level = object.level ?? "";
+    message.text = object.text ?? "";
     return message;
   },
 };
@@ -18710,13 +19183,19 @@ export const CoverageTime: MessageFns<CoverageTime> = {
 };
 
 function createBaseGetFailureReportRequest(): GetFailureReportRequest {
-  return { network: "" };
+  return { network: "", format: 0, expectedDigest: "" };
 }
 
 export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
   encode(message: GetFailureReportRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.network !== "") {
       writer.uint32(10).string(message.network);
+    }
+    if (message.format !== 0) {
+      writer.uint32(16).int32(message.format);
+    }
+    if (message.expectedDigest !== "") {
+      writer.uint32(26).string(message.expectedDigest);
     }
     return writer;
   },
@@ -18742,6 +19221,22 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
             message.network = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.format = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expectedDigest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -18755,13 +19250,27 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
   },
 
   fromJSON(object: any): GetFailureReportRequest {
-    return { network: isSet(object.network) ? globalThis.String(object.network) : "" };
+    return {
+      network: isSet(object.network) ? globalThis.String(object.network) : "",
+      format: isSet(object.format) ? failureReportFormatFromJSON(object.format) : 0,
+      expectedDigest: isSet(object.expectedDigest)
+        ? globalThis.String(object.expectedDigest)
+        : isSet(object.expected_digest)
+        ? globalThis.String(object.expected_digest)
+        : "",
+    };
   },
 
   toJSON(message: GetFailureReportRequest): unknown {
     const obj: any = {};
     if (message.network !== "") {
       obj.network = message.network;
+    }
+    if (message.format !== 0) {
+      obj.format = failureReportFormatToJSON(message.format);
+    }
+    if (message.expectedDigest !== "") {
+      obj.expectedDigest = message.expectedDigest;
     }
     return obj;
   },
@@ -18772,18 +19281,26 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
   fromPartial(object: DeepPartial<GetFailureReportRequest>): GetFailureReportRequest {
     const message = createBaseGetFailureReportRequest();
     message.network = object.network ?? "";
+    message.format = object.format ?? 0;
+    message.expectedDigest = object.expectedDigest ?? "";
     return message;
   },
 };
 
 function createBaseGetFailureReportResponse(): GetFailureReportResponse {
-  return { text: "" };
+  return { text: "", digest: "", replayNotice: "" };
 }
 
 export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
   encode(message: GetFailureReportResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.text !== "") {
       writer.uint32(10).string(message.text);
+    }
+    if (message.digest !== "") {
+      writer.uint32(18).string(message.digest);
+    }
+    if (message.replayNotice !== "") {
+      writer.uint32(26).string(message.replayNotice);
     }
     return writer;
   },
@@ -18809,6 +19326,22 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
             message.text = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.digest = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.replayNotice = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -18822,13 +19355,27 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
   },
 
   fromJSON(object: any): GetFailureReportResponse {
-    return { text: isSet(object.text) ? globalThis.String(object.text) : "" };
+    return {
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      digest: isSet(object.digest) ? globalThis.String(object.digest) : "",
+      replayNotice: isSet(object.replayNotice)
+        ? globalThis.String(object.replayNotice)
+        : isSet(object.replay_notice)
+        ? globalThis.String(object.replay_notice)
+        : "",
+    };
   },
 
   toJSON(message: GetFailureReportResponse): unknown {
     const obj: any = {};
     if (message.text !== "") {
       obj.text = message.text;
+    }
+    if (message.digest !== "") {
+      obj.digest = message.digest;
+    }
+    if (message.replayNotice !== "") {
+      obj.replayNotice = message.replayNotice;
     }
     return obj;
   },
@@ -18839,6 +19386,8 @@ export const GetFailureReportResponse: MessageFns<GetFailureReportResponse> = {
   fromPartial(object: DeepPartial<GetFailureReportResponse>): GetFailureReportResponse {
     const message = createBaseGetFailureReportResponse();
     message.text = object.text ?? "";
+    message.digest = object.digest ?? "";
+    message.replayNotice = object.replayNotice ?? "";
     return message;
   },
 };

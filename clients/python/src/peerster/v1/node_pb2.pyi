@@ -521,6 +521,7 @@ class NodeMessage(google.protobuf.message.Message):
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
     NODE_FIELD_NUMBER: builtins.int
     EPOCH_FIELD_NUMBER: builtins.int
+    BEST_EFFORT_FIELD_NUMBER: builtins.int
     kind: global___MessageKind.ValueType
     """The type of the message: rumor, simple, private, gap or reset."""
     origin: builtins.str
@@ -557,6 +558,8 @@ class NodeMessage(google.protobuf.message.Message):
     In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
     Outside a cluster, the field is not set.
     """
+    best_effort: builtins.bool
+    """True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0."""
     @property
     def gap(self) -> global___Gap:
         """The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
@@ -584,9 +587,10 @@ class NodeMessage(google.protobuf.message.Message):
         resume_token: builtins.str = ...,
         node: builtins.str = ...,
         epoch: builtins.str | None = ...,
+        best_effort: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap", "payload", b"payload", "text", b"text"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "best_effort", b"best_effort", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
     @typing.overload
@@ -1065,6 +1069,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
     TOPIC_FIELD_NUMBER: builtins.int
+    BEST_EFFORT_FIELD_NUMBER: builtins.int
     text: builtins.str
     """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
     Exactly one of `text` and `data` is required.
@@ -1095,6 +1100,12 @@ class SendMessageRequest(google.protobuf.message.Message):
     and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
     Requires a cluster, and cannot be combined with `destination`.
     """
+    best_effort: builtins.bool
+    """Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
+    never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
+    message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
+    to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+    """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
@@ -1113,9 +1124,10 @@ class SendMessageRequest(google.protobuf.message.Message):
         min_replicas: builtins.int = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
         topic: builtins.str = ...,
+        best_effort: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
 
 global___SendMessageRequest = SendMessageRequest

@@ -424,6 +424,34 @@ evaluate an assertion.
 """
 global___Outcome = Outcome
 
+class _FailureReportFormat:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _FailureReportFormatEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_FailureReportFormat.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    FAILURE_REPORT_FORMAT_UNSPECIFIED: _FailureReportFormat.ValueType  # 0
+    """A summary of about 40 lines."""
+    FAILURE_REPORT_FORMAT_TRACE: _FailureReportFormat.ValueType  # 1
+    """The retained trace as text, with one event per line."""
+    FAILURE_REPORT_FORMAT_DIAGRAM: _FailureReportFormat.ValueType  # 2
+    """The retained trace as a Lamport diagram, in a self-contained SVG document."""
+    FAILURE_REPORT_FORMAT_DIGEST_ONLY: _FailureReportFormat.ValueType  # 3
+    """No text, for a caller that only checks a replay."""
+
+class FailureReportFormat(_FailureReportFormat, metaclass=_FailureReportFormatEnumTypeWrapper):
+    """The forms of a failure report."""
+
+FAILURE_REPORT_FORMAT_UNSPECIFIED: FailureReportFormat.ValueType  # 0
+"""A summary of about 40 lines."""
+FAILURE_REPORT_FORMAT_TRACE: FailureReportFormat.ValueType  # 1
+"""The retained trace as text, with one event per line."""
+FAILURE_REPORT_FORMAT_DIAGRAM: FailureReportFormat.ValueType  # 2
+"""The retained trace as a Lamport diagram, in a self-contained SVG document."""
+FAILURE_REPORT_FORMAT_DIGEST_ONLY: FailureReportFormat.ValueType  # 3
+"""No text, for a caller that only checks a replay."""
+global___FailureReportFormat = FailureReportFormat
+
 @typing.final
 class Network(google.protobuf.message.Message):
     """A summary of a network's configuration and current state."""
@@ -2744,6 +2772,7 @@ class RunEventLoopRequest(google.protobuf.message.Message):
     CONSUMED_EVENT_COUNT_FIELD_NUMBER: builtins.int
     NEW_TIMERS_FIELD_NUMBER: builtins.int
     CANCELED_TIMER_IDS_FIELD_NUMBER: builtins.int
+    OUTPUTS_FIELD_NUMBER: builtins.int
     OPEN_FIELD_NUMBER: builtins.int
     START_FIELD_NUMBER: builtins.int
     NEXT_FIELD_NUMBER: builtins.int
@@ -2768,6 +2797,12 @@ class RunEventLoopRequest(google.protobuf.message.Message):
         """
 
     @property
+    def outputs(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___HandlerOutput]:
+        """Optional. The best-effort sends and log lines of the handlers since the previous request, in order. The server
+        applies them at the current network time, before the action.
+        """
+
+    @property
     def open(self) -> global___OpenLoop:
         """Creates the loop. Required in the first request, and invalid in all others."""
 
@@ -2789,6 +2824,7 @@ class RunEventLoopRequest(google.protobuf.message.Message):
         consumed_event_count: builtins.int = ...,
         new_timers: collections.abc.Iterable[global___LoopTimer] | None = ...,
         canceled_timer_ids: collections.abc.Iterable[builtins.int] | None = ...,
+        outputs: collections.abc.Iterable[global___HandlerOutput] | None = ...,
         open: global___OpenLoop | None = ...,
         start: global___StartApplications | None = ...,
         next: global___NextEvents | None = ...,
@@ -2796,7 +2832,7 @@ class RunEventLoopRequest(google.protobuf.message.Message):
         interrupt: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["action", b"action", "call", b"call", "interrupt", b"interrupt", "next", b"next", "open", b"open", "start", b"start"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["action", b"action", "call", b"call", "canceled_timer_ids", b"canceled_timer_ids", "consumed_event_count", b"consumed_event_count", "interrupt", b"interrupt", "new_timers", b"new_timers", "next", b"next", "open", b"open", "start", b"start"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["action", b"action", "call", b"call", "canceled_timer_ids", b"canceled_timer_ids", "consumed_event_count", b"consumed_event_count", "interrupt", b"interrupt", "new_timers", b"new_timers", "next", b"next", "open", b"open", "outputs", b"outputs", "start", b"start"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["action", b"action"]) -> typing.Literal["open", "start", "next", "call", "interrupt"] | None: ...
 
 global___RunEventLoopRequest = RunEventLoopRequest
@@ -2931,6 +2967,96 @@ class LoopTimer(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["due_time", b"due_time", "handler", b"handler", "id", b"id", "interval", b"interval", "task_id", b"task_id"]) -> None: ...
 
 global___LoopTimer = LoopTimer
+
+@typing.final
+class HandlerOutput(google.protobuf.message.Message):
+    """Something that a handler has done and that needs no response."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TASK_ID_FIELD_NUMBER: builtins.int
+    CONSUMED_EVENT_COUNT_FIELD_NUMBER: builtins.int
+    SEND_FIELD_NUMBER: builtins.int
+    LOG_FIELD_NUMBER: builtins.int
+    task_id: builtins.int
+    """Required. The task of the event that was being handled."""
+    consumed_event_count: builtins.int
+    """Optional. The part of the request's `consumed_event_count` that the client had taken when the handler did this. The
+    trace uses this number to put the output behind its cause.
+    """
+    @property
+    def send(self) -> global___BestEffortSend:
+        """A best-effort message from the task's own node."""
+
+    @property
+    def log(self) -> global___LogLine:
+        """A line for the trace."""
+
+    def __init__(
+        self,
+        *,
+        task_id: builtins.int = ...,
+        consumed_event_count: builtins.int = ...,
+        send: global___BestEffortSend | None = ...,
+        log: global___LogLine | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["log", b"log", "output", b"output", "send", b"send"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["consumed_event_count", b"consumed_event_count", "log", b"log", "output", b"output", "send", b"send", "task_id", b"task_id"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["output", b"output"]) -> typing.Literal["send", "log"] | None: ...
+
+global___HandlerOutput = HandlerOutput
+
+@typing.final
+class BestEffortSend(google.protobuf.message.Message):
+    """The equivalent of a SendMessage call with `best_effort`. If that call would fail, the request fails with its error,
+    unless the node has stopped.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    DESTINATION_FIELD_NUMBER: builtins.int
+    TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    destination: builtins.str
+    """Required. The name of the recipient."""
+    text: builtins.str
+    """The payload of a text message."""
+    data: builtins.bytes
+    """The payload of a binary message. Requires a cluster."""
+    def __init__(
+        self,
+        *,
+        destination: builtins.str = ...,
+        text: builtins.str = ...,
+        data: builtins.bytes = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["data", b"data", "destination", b"destination", "payload", b"payload", "text", b"text"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
+
+global___BestEffortSend = BestEffortSend
+
+@typing.final
+class LogLine(google.protobuf.message.Message):
+    """A line that an application has logged."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    LEVEL_FIELD_NUMBER: builtins.int
+    TEXT_FIELD_NUMBER: builtins.int
+    level: builtins.str
+    """Optional. The name of the severity, such as "INFO"."""
+    text: builtins.str
+    """Required. The text. The trace shortens a long text."""
+    def __init__(
+        self,
+        *,
+        level: builtins.str = ...,
+        text: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["level", b"level", "text", b"text"]) -> None: ...
+
+global___LogLine = LogLine
 
 @typing.final
 class HandlerCall(google.protobuf.message.Message):
@@ -4841,14 +4967,22 @@ class GetFailureReportRequest(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NETWORK_FIELD_NUMBER: builtins.int
+    FORMAT_FIELD_NUMBER: builtins.int
+    EXPECTED_DIGEST_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
+    format: global___FailureReportFormat.ValueType
+    """Optional. The form of the response's `text`. The default is the summary."""
+    expected_digest: builtins.str
+    """Optional. The `digest` of an earlier run that this run is meant to replay."""
     def __init__(
         self,
         *,
         network: builtins.str = ...,
+        format: global___FailureReportFormat.ValueType = ...,
+        expected_digest: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["expected_digest", b"expected_digest", "format", b"format", "network", b"network"]) -> None: ...
 
 global___GetFailureReportRequest = GetFailureReportRequest
 
@@ -4859,14 +4993,24 @@ class GetFailureReportResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     TEXT_FIELD_NUMBER: builtins.int
+    DIGEST_FIELD_NUMBER: builtins.int
+    REPLAY_NOTICE_FIELD_NUMBER: builtins.int
     text: builtins.str
-    """The report, as human-readable lines. The format may change."""
+    """The report in the requested form, which has less than 4 MiB. The details of each form may change."""
+    digest: builtins.str
+    """A short hash of the sends, deliveries and faults so far, in hexadecimal. Log lines and reads do not affect the hash.
+    Empty unless the network is emulated.
+    """
+    replay_notice: builtins.str
+    """If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes."""
     def __init__(
         self,
         *,
         text: builtins.str = ...,
+        digest: builtins.str = ...,
+        replay_notice: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["text", b"text"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["digest", b"digest", "replay_notice", b"replay_notice", "text", b"text"]) -> None: ...
 
 global___GetFailureReportResponse = GetFailureReportResponse
 
