@@ -20,7 +20,8 @@ function formatFailures(results: Results): string {
 
 Five servers on one machine store every message on disk. A publisher starts a call with a 100-byte message every 20 ms,
 and a watcher reads from a second server. Some of the other three servers fail for ten seconds, and are then restarted
-or resumed. Both systems use their default timeouts, and nats-server has version ${NATS_VERSION}. A run fails unless the
+or resumed. Both systems use their default timeouts. Peerster runs on Node.js ${NODE_VERSION}, and nats-server has version
+${NATS_VERSION}. A run fails unless the
 watcher receives every acknowledged message exactly once.
 
 ![${FAILURE_CHART_TITLE}](../media/bench-failure.svg)
@@ -36,10 +37,11 @@ ${formatFailureTable(results)}
   timeout of 4 to 9 s; a leader that stops gracefully steps down first. Peerster orders messages only per origin, so a
   node can request a missing message from any neighbor. Two watchers can see different origins interleaved differently.
 - **Acknowledgments.** Both systems acknowledge a message when three servers have written it, without waiting for a disk
-  sync. For that, Peerster runs with \`--sync=interval\` instead of its default, \`always\`. Neither system can do so while
+  sync. For that, Peerster runs with \`--sync=interval\` instead of its default, \`always\`. Neither system can acknowledge a message while
   three of five servers are frozen.
 - **Local acknowledgments.** In the last scenario, Peerster acknowledges a message when one node has it, as it does by
-  default. The message is lost if that machine crashes or loses its disk before a peer has it. NATS also has weaker
+  default. The message is lost if that node loses its disk before a peer has it. With \`--sync=interval\`, as measured here, a
+  machine crash can also lose it. NATS also has weaker
   options, which are not measured here: a stream with one replica, and core NATS, which stores nothing.
 - **Deliveries.** JetStream delivers only messages that a majority has stored. Peerster delivers a message as soon as it
   arrives, even if the call later fails. That is the only reason for its shorter pause with three replicas during the
@@ -49,16 +51,17 @@ The metrics and faults are defined as follows:
 
 - **Longest pause** is the longest time without a delivery after the fault begins, including the recovery. It cannot be
   less than the 20 ms between publications.
-- **Failed calls** returned an error or took more than one second. The publisher starts 500 calls during the fault, and
+- **Failed calls** returned an error or took more than one second. The publisher starts about 500 calls during the fault, and
   adds no retries to those of the client library. The NATS client retries for 500 ms if the stream has no leader. A
-  publisher that retried for longer would turn these failures into delays, and JetStream's line in the chart would recover.
+  publisher that retried for longer would turn these failures into delays, and JetStream's line would catch up with Peerster's.
 - **Time to catch up** runs from the restart or resumption until the affected servers have stored a message that was
   published after that moment. It includes the startup of a killed process, and is accurate only to the polling interval
   of 50 ms. A system that has rejected calls during the fault has fewer messages to fetch.
 - **The relay** is the server from which the watcher's server receives the messages. For JetStream, that is the leader,
-  so its first two scenarios show the same runs, as do its last two. Five Peerster members are normally all neighbors.
-  This scenario omits the link between the two clients' nodes, and kills the node that relayed the last message.
-- **The frozen servers** receive SIGSTOP, and include the leader or the seed.
+  so its first two scenarios show the same runs. Its two freeze scenarios also share their runs. Five Peerster members are normally all neighbors.
+  To force a relay, the relay scenario omits the link between the two clients' nodes, and kills the node that relayed the last message.
+- **The frozen servers** receive SIGSTOP, and include the leader or the seed. The seed is the Peerster node through
+  which the other nodes have joined.
 
 The clients' own servers never fail, so the results do not include a client's failover to another server, or the
 loss of the Peerster node that has published the messages.`;
@@ -77,10 +80,15 @@ sender.
 few hundred thousand messages, so a short run mostly measures the compiler. Both clusters stay up and take turns, because
 the speed of a shared machine drifts by a factor of two. In each turn, a cluster receives a burst of 20,000 messages
 (15,000 with five publishers, and 2,000 with large messages or 100 watchers). Each cluster first receives one burst of
-${FIRST_BURSTS} times that size, then warms up for ${WARM_UP_TURNS} turns, and is then measured for ${MEASURED_TURNS} turns.
+${FIRST_BURSTS} times that size, then warms up for ${WARM_UP_TURNS} turns, and is then measured for ${MEASURED_TURNS} turns. The
+workloads with bursts of 2,000 messages may not fully reach the steady state.
+
+**The acknowledgments differ.** In every workload except the one on disk, Peerster acknowledges a message when one node has
+it, whereas JetStream waits for three servers. Peerster's values are therefore never bold in those workloads.
 
 Each cell shows the median and the range of the turns. A ratio is Peerster ÷ JetStream within one turn. The better value
-is bold if the ranges do not overlap. A difference of less than 15% proves little.
+is bold if the ranges do not overlap. A difference of less than 15% proves little. The tables for a new process and for
+memory show one sample. The workloads run minutes apart, so compare values only within a row.
 
 ${formatWorkloadTables(results)}
 
@@ -101,7 +109,7 @@ ${formatWorkloadTables(results)}
 | In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
 | On disk | \`--data\` with \`--sync=interval\` (the default is \`always\`) and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
 
-Peerster is furthest behind with large messages. It pays for a system call and a new cipher object for each datagram,
+Peerster is furthest behind with large messages. The likely cause is that it pays for a system call and a new cipher object for each datagram,
 which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an unencrypted TCP connection.
 Loopback carries datagrams of that size, and so does an Ethernet path that allows IP fragments. On a path that drops IP
 fragments, Peerster [splits the packets itself](../reference/protocol.md#u-datagram-size), and pays for more datagrams

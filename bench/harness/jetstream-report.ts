@@ -20,14 +20,16 @@ const CHART_END_SECONDS = 13;
 const README_ROWS = [
   { id: 'failures.relay.pause', label: 'Pause if the relay or leader is killed (ms)' },
   { id: 'failures.other.pause', label: 'Pause if another server is killed (ms)' },
-  { id: 'failures.relay.catch-up', label: 'Time for a killed server to catch up (ms)' },
+  { id: 'failures.other.catch-up', label: 'Time for a killed server to restart and catch up (ms)' },
   { id: 'jetstream.base.rate', label: '100-byte messages per second, in memory' },
-  { id: 'jetstream.base.first-rate', label: 'The same in a new process' },
+  { id: 'jetstream.base.first-rate', label: '100-byte messages per second, in memory, in a new process' },
   { id: 'jetstream.disk.rate', label: '100-byte messages per second, on disk' },
   { id: 'jetstream.disk.latency', label: 'Latency of one message, on disk (ms)' },
 ];
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
-const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.pause)/;
+const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|failed))/;
+/** Matches the rows in which Peerster cannot win, because it waits for fewer acknowledgments than JetStream. */
+const UNREPLICATED_ROWS = /^jetstream\.(?!disk\.)/;
 
 export function formatReadmeTable(results: Results): string {
   const rows = README_ROWS.map(({ id, label }) => [label, ...formatPair(results, id)]);
@@ -115,6 +117,7 @@ function formatPair(results: Results, id: string): string[] {
   return rows.map((row, index) => {
     const other = rows[1 - index];
     if (row === undefined || other === undefined) return 'not measured';
+    if (SYSTEM_NAMES[index] === 'peerster' && UNREPLICATED_ROWS.test(id)) return formatRange(row);
     const isBetter = isHigherBetter ? row.min > other.max : row.max < other.min;
     // A single sample has no range that could separate a difference from noise.
     return isBetter && (row.min < row.max || other.min < other.max) && !INCOMPARABLE_ROWS.test(id)

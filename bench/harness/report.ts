@@ -59,15 +59,16 @@ ${formatTable(guards, 'description')}
 
 | Command | Effect |
 | --- | --- |
-| \`make bench-check\` | Runs the benchmarks and fails if a result misses its guard. Writes no files. |
-| \`make bench\` | Runs the benchmarks, saves all results in \`bench/results.json\` and regenerates this page. |
+| \`make bench-check\` | Runs the benchmarks and fails if a result misses its guard. Changes no tracked files. |
+| \`make bench\` | Runs the benchmarks, saves all results in \`bench/results.json\` and regenerates this page, its charts and the README's table. |
 | \`make bench ARGS=--saved\` | Regenerates this page from the saved results. |
 
 \`ARGS="--only=gossip,send --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
 proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result
 is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed. The
 \`failures\` and \`jetstream\` benchmarks need Linux and Go 1.26 or later, install nats-server and the container image's
-Node.js version into \`.cache\`, and take about seven minutes each.
+Node.js version into \`.cache\`, and take about seven minutes each. They keep runs with dropped datagrams, because
+recovery is part of their result. \`ARGS=--only=failures,jetstream\` reproduces the README's table.
 `;
   writeFileSync(PAGE_PATH, page);
   return PAGE_PATH;
