@@ -24,6 +24,8 @@ const OVERHEAD_BYTES = 16_384;
 const INCLUDED_BYTES = 2_048;
 /** Size above which any call counts as `bulk`, in bytes. */
 const MAX_SMALL_CALL_BYTES = 65_536;
+/** Size up to which a stream with one full batch of messages may use half of the reserve, in bytes. */
+const MAX_BATCH_CALL_BYTES = 1_048_576;
 /** Maximum charge for one part of an account, as a fraction of the budget. An idle server can thus answer any call. */
 const MAX_PART_FRACTION = 1 / 2;
 /** Fraction of the budget beyond which the read-only calls of one connection give way to other connections. */
@@ -175,7 +177,9 @@ export abstract class CallAccount {
     const { callClass: ownClass, connection } = this.profile;
     // The reserve keeps open watches alive, but the requests of a stream must not fill it.
     const smallClass = part === 'requests' ? ownClass : 'brief';
-    const callClass = this.bytes + growth > MAX_SMALL_CALL_BYTES ? 'bulk' : smallClass;
+    const isBatch = ownClass === 'bulk' && part === 'responses' && this.bytes + growth <= MAX_BATCH_CALL_BYTES;
+    const largeClass = isBatch ? 'publish' : 'bulk';
+    const callClass = this.bytes + growth > MAX_SMALL_CALL_BYTES ? largeClass : smallClass;
     // Making room can end this very call.
     if (growth > 0 && !(this.budget.makeRoom(growth, callClass, connection) && this.isOpen)) return false;
     this.parts[part] = charge;

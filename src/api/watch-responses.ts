@@ -30,6 +30,7 @@ const MAX_CACHED_READS = 64;
 
 /** Number of watchers in this process above which responses are smaller, because each stalled watcher holds one. */
 const MAX_WATCHERS_WITH_FULL_BATCHES = 32;
+/** Size of those responses, as a fraction of the limits. */
 const SMALL_BATCH_FRACTION = 1 / 4;
 
 /** Cost of sending a cached response, as a fraction of the cost of a new response. */

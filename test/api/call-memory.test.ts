@@ -51,8 +51,18 @@ async function start() {
       streams.push(stream);
     }
   };
-  return { client, server, budget, session, now, open, fill };
+  return { client, control, server, budget, session, now, open, fill };
 }
+
+test('an open watch receives a full batch while no further stream is admitted', async () => {
+  const { client, control, budget, fill } = await start();
+  Object.assign(budget, { limitBytes: 4 * BUDGET_BYTES });
+  const watch = client.watchRumors({})[Symbol.asyncIterator]();
+  await watch.next();
+  await fill('WatchRumors', WatchRumorsRequest.encode(WatchRumorsRequest.create({ filter: { origin: 'x' } })).finish());
+  for (let i = 0; i < 100; i++) control.accept('bob', 'x'.repeat(2_000));
+  expect((await watch.next()).value?.event?.$case).toBe('batch');
+});
 
 test('a stalled watch holds one batch, and releases it when the client disconnects', async () => {
   const { client, budget, session, open } = await start();

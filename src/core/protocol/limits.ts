@@ -243,7 +243,7 @@ export const LIMITS = {
   batchMessages: 1_024,
   /**
    * Approximate maximum size of one WatchRumors response, in bytes. A stalled stream holds one response, so a process with
-   * more than 32 watchers uses a quarter of this limit and of `batchMessages`.
+   * more than 32 such streams uses a quarter of this limit and of `batchMessages`.
    */
   batchBytes: 131_072,
   /**
