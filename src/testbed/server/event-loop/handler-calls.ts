@@ -9,8 +9,8 @@ import { NETWORK_METADATA_KEY, NODE_METADATA_KEY } from '../../../api/node-route
 import type { RpcMethod } from '../../../api/rpc-method.js';
 import { emitWarning, STATUS_DETAILS_KEY, toServerError } from '../../../api/status.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { NodeServiceDefinition } from '../../../gen/peerster/v1/node.js';
-import type { CallError, CallResult, HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
+import { NodeServiceDefinition, SendMessageRequest } from '../../../gen/peerster/v1/node.js';
+import type { BestEffortSend, CallError, CallResult, HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import type { LoopTask } from './scheduler.js';
@@ -23,6 +23,8 @@ const FINITE_STREAMS = new Set(['DownloadFile', 'SearchFiles']);
 const STOPPING_METHODS = new Set(['CrashNodes', 'PauseNodes']);
 /** Maximum network time between a node's first refusal of a call and the report that the node has stopped. */
 const STOP_REPORT_TIMEOUT_MS = 1_000;
+
+const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
 function nameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
@@ -77,6 +79,19 @@ export class HandlerCalls {
     } finally {
       release?.();
     }
+  }
+
+  /** Sends a best-effort message from the node of a task. Returns the error, unless the node is unavailable. */
+  async send({ id, node }: LoopTask, { destination, payload }: BestEffortSend): Promise<CallError | undefined> {
+    if (node === undefined)
+      throw invalidRequest(`task ${id} has no node to send from; use a call instead of an output`);
+    const { names } = this.hosted.engine;
+    const content = payload?.$case === 'data' ? { data: payload.value } : { text: payload?.value ?? '' };
+    const message = SendMessageRequest.fromPartial({ ...content, destination, bestEffort: true });
+    const request = SendMessageRequest.encode(message).finish();
+    const call = { taskId: id, method: SEND_MESSAGE, node: encodeURIComponent(names[node] as string), request };
+    const { error } = await this.invoke({ ...call, timeout: undefined, handler: '' }, new AbortController());
+    return error?.code === Status.UNAVAILABLE ? undefined : error;
   }
 
   private async invoke(call: HandlerCall, controller: AbortController): Promise<CallResult> {

@@ -68,11 +68,10 @@ export class LoopSession {
   /** Handles a request. Never rejects, because the response contains the error. */
   async handle(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
     try {
-      this.scheduler.consume(request.consumedEventCount);
-      this.livelock?.recordEvents(request.consumedEventCount);
+      const error = await this.applyProgress(request);
       for (const timer of request.newTimers) this.addTimer(timer);
       for (const id of request.canceledTimerIds) this.scheduler.cancelTimer(id);
-      return this.respond(await this.perform(request));
+      return this.respond(error ? { outcome: { $case: 'error', value: error } } : await this.perform(request));
     } catch (error) {
       const value = toCallError(error, { ...this.stream, trailer: Metadata() });
       return this.respond({ outcome: { $case: 'error', value } });
@@ -108,6 +107,33 @@ export class LoopSession {
   private reportLivelock(description: string): Reply {
     const where = `${(this.time.now / 1_000).toFixed(3)} s (seed ${this.hosted.engine.seed})`;
     return { outcome: { $case: 'livelock', value: `livelock at ${where}: ${description}` } };
+  }
+
+  /**
+   * Consumes the events and applies the outputs in the order of the client. Returns the error of the first send that
+   * has failed. The rest still takes effect, because the client does not repeat it.
+   */
+  private async applyProgress(request: api.RunEventLoopRequest): Promise<api.CallError | undefined> {
+    const { consumedEventCount, outputs } = request;
+    checkOutputs(request);
+    let consumed = 0;
+    let firstError: api.CallError | undefined;
+    for (const { taskId, consumedEventCount: count, output } of outputs) {
+      this.consume(count - consumed);
+      consumed = count;
+      const task = this.scheduler.findTask(taskId);
+      if (output?.$case !== 'send' || task === undefined) continue;
+      const error = await this.calls.send(task, output.value);
+      this.livelock?.recordCause(`a handler of ${this.hosted.engine.names[task.node as number]}`);
+      firstError ??= error;
+    }
+    this.consume(consumedEventCount - consumed);
+    return firstError;
+  }
+
+  private consume(count: number): void {
+    this.scheduler.consume(count);
+    this.livelock?.recordEvents(count);
   }
 
   private addTimer({ id, taskId, dueTime, interval, handler }: api.LoopTimer): void {
@@ -223,6 +249,19 @@ export class LoopSession {
 
 export function describeState({ incarnation, engine, nodeChangeCount }: HostedNetwork): api.NetworkState {
   return { networkId: incarnation, time: toDuration(roundToMicroseconds(engine.time.now)), nodeChangeCount };
+}
+
+/** Throws INVALID_REQUEST if an output is empty, or if its position among the consumed events is impossible. */
+function checkOutputs({ outputs, consumedEventCount: max }: api.RunEventLoopRequest): void {
+  let min = 0;
+  for (const [index, { consumedEventCount: count, output }] of outputs.entries()) {
+    if (output === undefined) throw invalidRequest(`outputs[${index}] is empty; set "send" or "log"`);
+    if (count < min || count > max)
+      throw invalidRequest(
+        `invalid outputs[${index}].consumed_event_count ${count}: must be between ${min} and ${max}`,
+      );
+    min = count;
+  }
 }
 
 /** Converts an optional duration to milliseconds, with the resolution of network time. */
