@@ -33,7 +33,7 @@ import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
-import { TimelineRecorder } from './failure-report/timeline-recorder.js';
+import { Trace } from './failure-report/trace.js';
 import { LatestOrigins } from './latest-origins.js';
 import { LinkedNodeRoute } from './linked-node-route.js';
 import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
@@ -86,7 +86,7 @@ export class HostedNetwork {
   readonly stoppingNodes = new Set<number>();
   /** Milliseconds by which each application's clock is ahead, by node name. Empty unless clocks are skewed. */
   readonly clockOffsets = new Map<string, number>();
-  readonly timeline: TimelineRecorder;
+  readonly trace: Trace;
   readonly lines: OutputLineStore;
   readonly tracer: UnicastTracer;
   readonly programs: ProgramPolicy;
@@ -124,7 +124,7 @@ export class HostedNetwork {
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
-    this.timeline = new TimelineRecorder(engine, faults);
+    this.trace = new Trace(engine, faults, network.recorder);
     this.latestOrigins = new LatestOrigins(engine);
     engine.observe({
       onNodeChange: (at, node, change) => {

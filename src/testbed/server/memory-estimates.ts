@@ -11,6 +11,7 @@ import type { EngineKind } from '../scenario/scenario-node.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { countGeneratedLinks } from '../scenario/topology/registry.js';
 import type { Workload } from '../scenario/workload.js';
+import { MAX_TRAFFIC_EVENTS } from './failure-report/trace.js';
 import type { MemoryEstimate } from './memory-budget.js';
 
 /** Approximate size of each kind of item, in bytes. */
@@ -35,6 +36,8 @@ const BYTES = {
   origin: 200,
   /** The stream of one node in a watch of all nodes. */
   nodeStream: 30_000,
+  /** An event in the trace, with a payload of typical length. */
+  traceEvent: 500,
   /** One byte of a request or of a graph or trace file, after parsing. Two bytes can encode a whole object. */
   parsedByte: 60,
   /** One character of a network file, in the YAML syntax tree. */
@@ -72,6 +75,11 @@ export function estimateSelectedNodes(count: number): MemoryEstimate {
 
 export function estimateWatchOfAll(nodes: number): MemoryEstimate {
   return { what: `a watch of ${formatCount(nodes, 'node')}`, bytes: nodes * BYTES.nodeStream };
+}
+
+/** Estimates the trace of a network after the given number of sends, deliveries and waits. */
+export function estimateTrace(events = MAX_TRAFFIC_EVENTS): MemoryEstimate {
+  return { what: 'the trace', bytes: Math.min(events, MAX_TRAFFIC_EVENTS) * BYTES.traceEvent };
 }
 
 export function estimateParsing(bytes: number): MemoryEstimate {
@@ -154,7 +162,10 @@ function estimateWorkloads({ engine, nodes }: Scenario, workloads: readonly Work
   const bytes =
     copies * (retained * BYTES.message + Math.min(textBytes, LIMITS.logBytes)) +
     nodes.length * (retained * BYTES.delivery + Math.min(origins, nodes.length) * BYTES.origin);
-  return [{ what: `a workload of ${formatCount(messages, 'message')} to ${formatCount(nodes.length, 'node')}`, bytes }];
+  return [
+    { what: `a workload of ${formatCount(messages, 'message')} to ${formatCount(nodes.length, 'node')}`, bytes },
+    estimateTrace(messages),
+  ];
 }
 
 /**

@@ -51,6 +51,7 @@ import {
 import { checkAllNodesMethod } from './all-nodes.js';
 import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
 import { getFailureReport } from './failure-report/report.js';
+import { withTracedSends } from './failure-report/traced-sends.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { withLastingPolls } from './long-polls.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
@@ -409,7 +410,7 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
   }
   const { hosted, node } = findNode(networks, call);
   return withLastingPolls(hosted, node, () =>
-    withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node)),
+    withTracedSends(hosted, node, withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node))),
   );
 }
 

@@ -7,7 +7,7 @@ import type { StartApplications } from '../../../gen/peerster/v1alpha/network.js
 import type { NodeStateChange } from '../../engines/network-observer.js';
 import { isGlob, matchesGlob } from '../../scenario/node-patterns.js';
 import type { HostedNetwork } from '../hosted-network.js';
-import { estimateWatchOfAll } from '../memory-estimates.js';
+import { estimateTrace, estimateWatchOfAll } from '../memory-estimates.js';
 import { selectNodes } from '../select-nodes.js';
 import { type ApplicationFeed, DirectFeed, StreamFeed, statusOf } from './application-feeds.js';
 import type { Feed, LoopTask, Scheduler } from './scheduler.js';
@@ -48,7 +48,7 @@ export class Applications {
         'INVALID_STATE',
         `${engine.names[taken]} already has an application: select other nodes, or use another event loop`,
       );
-    memory.check([estimateWatchOfAll(nodes.length)]);
+    memory.check([estimateWatchOfAll(nodes.length), estimateTrace()]);
     for (const node of nodes) this.slots.set(node, { node, factoryId, startCount: 0 });
     if (selection?.count === 0)
       for (const glob of selection.all ? ['*'] : selection.names.filter(isGlob)) this.globs.push({ glob, factoryId });

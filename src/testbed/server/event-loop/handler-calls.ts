@@ -26,7 +26,7 @@ const STOP_REPORT_TIMEOUT_MS = 1_000;
 
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
-function nameOf(path: string): string {
+export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 

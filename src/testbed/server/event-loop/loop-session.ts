@@ -16,6 +16,7 @@ import type { HostedNetwork } from '../hosted-network.js';
 import { Applications } from './applications.js';
 import { HandlerCalls, toCallError } from './handler-calls.js';
 import { LivelockDetector } from './livelock.js';
+import { LoopTracer } from './loop-tracer.js';
 import { Scheduler } from './scheduler.js';
 
 /** Maximum network time between two checks of a condition that can change without an event. */
@@ -30,6 +31,7 @@ export class LoopSession {
   private readonly scheduler: Scheduler;
   private readonly applications: Applications;
   private readonly calls: HandlerCalls;
+  private readonly tracer: LoopTracer;
   private readonly waiter = new Waiter();
   private readonly stopObserving: () => void;
   private detector = new LivelockDetector(0);
@@ -50,6 +52,7 @@ export class LoopSession {
     const maxClockOffsetMs = readTime(clockSkew, 'clock_skew') ?? 0;
     this.applications = new Applications(hosted, this.scheduler, maxClockOffsetMs, () => this.waiter.wake());
     this.calls = new HandlerCalls(hosted, methods, stream);
+    this.tracer = new LoopTracer(hosted.trace, this.time);
     this.stopObserving = hosted.engine.observe({
       onNodeChange: (_at, node, change) => {
         this.applications.onNodeChange(node, change);
@@ -94,6 +97,7 @@ export class LoopSession {
 
   private respond({ batch, outcome }: Reply): api.RunEventLoopResponse {
     this.respondedAt = this.hosted.lastCallAt = performance.now();
+    this.tracer.onResponse();
     return { state: describeState(this.hosted), batch, outcome };
   }
 
@@ -116,13 +120,16 @@ export class LoopSession {
   private async applyProgress(request: api.RunEventLoopRequest): Promise<api.CallError | undefined> {
     const { consumedEventCount, outputs } = request;
     checkOutputs(request);
+    this.tracer.onRequest();
     let consumed = 0;
     let firstError: api.CallError | undefined;
     for (const { taskId, consumedEventCount: count, output } of outputs) {
       this.consume(count - consumed);
       consumed = count;
       const task = this.scheduler.findTask(taskId);
+      if (output?.$case === 'log') this.tracer.onLog(task ?? taskId, output.value);
       if (output?.$case !== 'send' || task === undefined) continue;
+      this.tracer.endBackdating();
       const error = await this.calls.send(task, output.value);
       this.livelock?.recordCause(`a handler of ${this.hosted.engine.names[task.node as number]}`);
       firstError ??= error;
@@ -132,7 +139,7 @@ export class LoopSession {
   }
 
   private consume(count: number): void {
-    this.scheduler.consume(count);
+    this.scheduler.consume(count, this.tracer.onConsumed);
     this.livelock?.recordEvents(count);
   }
 
@@ -238,6 +245,7 @@ export class LoopSession {
     if (result !== undefined && task.isRunnable)
       return { outcome: { $case: 'result', value: result }, batch: isBatchStale ? await this.offer() : undefined };
     scheduler.suspend(task);
+    this.tracer.onSuspended(task, call);
     this.livelock?.recordWait(task.waitCount);
     void pending.then((value) => {
       scheduler.resume(task, value);

@@ -199,16 +199,18 @@ export class Scheduler {
   }
 
   /** Removes the first `count` events of the client's batch. Throws INVALID_REQUEST if the batch is shorter. */
-  consume(count: number): void {
+  consume(count: number, onConsumed: (task: LoopTask, payload: EventPayload) => void): void {
     if (count > this.offered.length)
       throw invalidRequest(`invalid consumed_event_count ${count}: the batch has ${this.offered.length} events`);
     for (const source of this.offered.splice(0, count)) {
       if ('payload' in source) {
         this.lifecycleEvents.delete(source);
+        onConsumed(source.task, source.payload);
         continue;
       }
       if (--source.count === 0) this.turns.delete(source);
       const payload = source.task.inbox.shift();
+      if (payload !== undefined) onConsumed(source.task, payload);
       if (payload?.$case !== 'resumed') source.task.waitCount = 0;
       if (payload?.$case === 'timerId') this.rearm(payload.value);
     }

@@ -4,22 +4,21 @@
 // Similar messages form a run until their situation changes or the publisher interrupts them. The ends of a run are
 // informative, whereas the messages between them are only counted.
 
-/** A published message. Times are in milliseconds of network time. */
-export interface SampledMessage {
+import type { Message } from './message-index.js';
+
+/** The event of sending a message. */
+export interface Send {
+  readonly kind: 'send';
+  /** Network time, in milliseconds. */
   readonly at: number;
   /** Position among all recorded events, which orders events that have the same time. */
   readonly sequence: number;
-  readonly publisher: string;
-  /** The topic or the recipient, as shown in the report. Empty for a broadcast without a topic. */
-  readonly channel: string;
-  /** The beginning of the payload. */
-  readonly text: string;
+  readonly node: string;
+  readonly message: Message;
   /** Number of similar messages that were omitted since the previous similar message in the sample. */
   readonly omitted: number;
   /** Number of faults, heals and node changes before the message. */
   readonly phase: number;
-  /** Undefined for private and simple messages. */
-  readonly rumor?: { readonly origin: string; readonly id: number } | undefined;
 }
 
 interface SampleOptions {
@@ -27,7 +26,7 @@ interface SampleOptions {
   /** Reports whether a word is a node name. Payloads that name different nodes are not similar. */
   readonly isNodeName: (word: string) => boolean;
   /** Returns a value that is equal for all messages of a run. */
-  readonly situationOf: (message: SampledMessage) => unknown;
+  readonly situationOf: (message: Send) => unknown;
 }
 
 /** An interval ends a run if it is this many times as long as the previous interval. */
@@ -37,7 +36,7 @@ const RECENT_FRACTION = 0.2;
 const MAX_COMPARED_WORDS = 16;
 
 /** Returns at most `limit` of the messages. Both the argument and the result are sorted by time. */
-export function sampleMessages(messages: readonly SampledMessage[], options: SampleOptions): SampledMessage[] {
+export function sampleMessages(messages: readonly Send[], options: SampleOptions): Send[] {
   const { limit, isNodeName, situationOf } = options;
   if (messages.length <= limit) return [...messages];
   const series = groupSimilar(messages, isNodeName);
@@ -45,27 +44,32 @@ export function sampleMessages(messages: readonly SampledMessage[], options: Sam
   const [firsts, lasts] = [new Set(runs.map((run) => run[0])), new Set(runs.map((run) => run.at(-1)))];
   // The message before a run is often its cause.
   const notable = messages.filter((each, at) => firsts.has(each) || lasts.has(each) || firsts.has(messages[at + 1]));
-  const novel = new Set(series.map(([first]) => first as SampledMessage));
+  const novel = new Set(series.map(([first]) => first as Send));
   const recent = messages.slice(-Math.ceil(limit * RECENT_FRACTION)).toReversed();
   const chosen = new Set([...new Set([...rankFairly(notable, novel), ...recent])].slice(0, limit));
   const counted = new Map(series.flatMap((similar) => [...countOmitted(similar, chosen)]));
   return messages.flatMap((each) => counted.get(each) ?? []);
 }
 
-function groupSimilar(messages: readonly SampledMessage[], isNodeName: SampleOptions['isNodeName']) {
-  const series = new Map<string, SampledMessage[]>();
+function toChannelKey({ node, message: { kind, destination, topic } }: Send): string {
+  return `${node} ${kind} ${destination}${topic}`;
+}
+
+function groupSimilar(messages: readonly Send[], isNodeName: SampleOptions['isNodeName']) {
+  const series = new Map<string, Send[]>();
   const mask = (word: string) => (/\d/.test(word) && !isNodeName(word) ? '#' : word);
   for (const message of messages) {
+    const { text, byteCount } = message.message.payload;
     // The length of the numbers determines where a long payload was cut off, so only the first words count.
-    const words = message.text.match(/[\p{L}\w.+-]+/gu)?.slice(0, MAX_COMPARED_WORDS) ?? [];
-    const key = [message.publisher, message.channel, ...words.map(mask)].join(' ');
+    const words = byteCount === undefined ? (text.split('…', 1)[0]?.match(/[\p{L}\w.+-]+/gu) ?? []) : [];
+    const key = [toChannelKey(message), ...words.slice(0, MAX_COMPARED_WORDS).map(mask)].join(' ');
     if (series.get(key)?.push(message) === undefined) series.set(key, [message]);
   }
   return [...series.values()];
 }
 
-function splitIntoRuns(similar: readonly SampledMessage[], situationOf: SampleOptions['situationOf']) {
-  const runs: SampledMessage[][] = [];
+function splitIntoRuns(similar: readonly Send[], situationOf: SampleOptions['situationOf']) {
+  const runs: Send[][] = [];
   let previous: { at: number; interval: number; situation: unknown } | undefined;
   for (const message of similar) {
     const situation = situationOf(message);
@@ -82,21 +86,21 @@ function splitIntoRuns(similar: readonly SampledMessage[], situationOf: SampleOp
  * Puts each publisher's latest message first, and then takes turns among the channels of all publishers. The `novel`
  * messages, which resemble no earlier message, have their own turns so that many short runs cannot displace them.
  */
-function rankFairly(messages: readonly SampledMessage[], novel: ReadonlySet<SampledMessage>): SampledMessage[] {
+function rankFairly(messages: readonly Send[], novel: ReadonlySet<Send>): Send[] {
   const [publishers, counts] = [new Set<string>(), new Map<string, number>()];
   const ranked = messages.toReversed().map((message) => {
-    const key = `${message.publisher} ${message.channel} ${novel.has(message)}`;
+    const key = `${toChannelKey(message)} ${novel.has(message)}`;
     const count = (counts.get(key) ?? 0) + 1;
-    const rank = publishers.has(message.publisher) ? count : 0;
+    const rank = publishers.has(message.node) ? count : 0;
     counts.set(key, count);
-    publishers.add(message.publisher);
+    publishers.add(message.node);
     return { message, rank };
   });
   return ranked.sort((a, b) => a.rank - b.rank).map(({ message }) => message);
 }
 
 /** Yields each chosen message together with a copy that counts the omitted messages before it. */
-function* countOmitted(similar: readonly SampledMessage[], chosen: ReadonlySet<SampledMessage>) {
+function* countOmitted(similar: readonly Send[], chosen: ReadonlySet<Send>) {
   let omitted = 0;
   for (const message of similar) {
     omitted += message.omitted;

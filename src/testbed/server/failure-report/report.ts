@@ -1,6 +1,8 @@
 // The GetFailureReport handler. It formats the report that the test fixtures of all clients print when a test fails.
 
-import { ExplainRequest } from '../../../gen/peerster/v1alpha/network.js';
+import type { CallContext } from 'nice-grpc-common';
+import { invalidRequest } from '../../../core/protocol/errors.js';
+import { ExplainRequest, FailureReportFormat } from '../../../gen/peerster/v1alpha/network.js';
 import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { Engine } from '../../engines/engine.js';
@@ -8,16 +10,24 @@ import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { explain } from '../methods/explain.js';
 import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
-import { type SampledMessage, sampleMessages } from './message-sample.js';
-import { type Change, describeActiveFault, MAX_NAMES, MEMBER_WINDOW_MS, shortenPayload } from './timeline-recorder.js';
+import { renderDiagram } from './diagram.js';
+import { findDeliveryProblems, LATE_MS, MessageFates } from './message-fates.js';
+import type { Message } from './message-index.js';
+import { type Send, sampleMessages } from './message-sample.js';
+import { escapeControls, formatPreview, shorten } from './preview.js';
+import { describeDivergence } from './run-digest.js';
+import { byTime, type Change, describeActiveFault, MEMBER_WINDOW_MS, type Note } from './trace.js';
+import { describeEnd, formatTrace, MAX_NAMES, renderWithinLimit } from './trace-text.js';
 
 const MAX_TIMELINE_LINES = 34;
 const MAX_EXPLANATION_LINES = 8;
 const MAX_CLOCK_OFFSETS = 20;
 /** Maximum number of programs whose output is shown, and of lines per program. */
 const MAX_OUTPUT = { programs: 5, lines: 10 };
-/** Minimum latency of a delivery that the report calls late. */
-const LATE_MS = 500;
+/** Maximum length of a payload or a log line in the timeline. */
+const MAX_TEXT_LENGTH = 140;
+/** Maximum number of messages whose deliveries are examined to choose the messages of the timeline. */
+const MAX_EXAMINED_MESSAGES = 2_000;
 
 interface Line {
   readonly at: number;
@@ -36,7 +46,30 @@ interface Category {
 }
 
 /** Handles the GetFailureReport RPC. */
-export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hosted, _request, call) => {
+export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hosted, request, call) => {
+  const digest = hosted.engine.time.isVirtual ? hosted.trace.digest.hex() : '';
+  const expected = escapeControls(shorten(request.expectedDigest, 40));
+  const hasDiverged = digest !== '' && expected !== '' && digest !== expected;
+  const replayNotice = hasDiverged ? describeDivergence(digest, expected) : '';
+  return { text: await render(hosted, request.format, call), digest, replayNotice };
+};
+
+function render(hosted: HostedNetwork, format: FailureReportFormat, call: CallContext): string | Promise<string> {
+  switch (format) {
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_UNSPECIFIED:
+      return summarize(hosted, call);
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_TRACE:
+      return renderWithinLimit(hosted, (view) => formatTrace(view, describeConditions(hosted)));
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_DIAGRAM:
+      return renderWithinLimit(hosted, renderDiagram);
+    case FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY:
+      return '';
+    default:
+      throw invalidRequest(`invalid format ${format}: must be 0 (summary), 1 (trace), 2 (diagram) or 3 (digest only)`);
+  }
+}
+
+async function summarize(hosted: HostedNetwork, call: CallContext): Promise<string> {
   const lines = [...describeConditions(hosted), ...formatTimeline(hosted), ...describeClocks(hosted)];
   const { converged, description, deliveries } = await explain(hosted, ExplainRequest.create(), call);
   if (!converged || deliveries.length > 0) {
@@ -46,8 +79,8 @@ export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hoste
       reasons.push(`and ${formatCount(omitted, 'more line')}; the network's explain method returns all lines`);
     lines.push(converged ? 'not delivered:' : 'not converged:', ...reasons.map((reason) => `  ${reason}`));
   }
-  return { text: [...lines, ...(await describePrograms(hosted.engine))].join('\n') };
-};
+  return [...lines, ...(await describePrograms(hosted.engine))].join('\n');
+}
 
 function describeConditions({ engine, faults, clockOffsets }: HostedNetwork): string[] {
   const baseline = faults.listBaseline().map(describeActiveFault);
@@ -75,14 +108,13 @@ function formatTimeline(hosted: HostedNetwork): string[] {
     return count === 0 ? [] : formatCount(count, category.noun);
   });
   const lines = [...shown.values()].flat();
-  const { initialJoin: join } = hosted.timeline;
+  const { initialJoin: join } = hosted.trace;
   if (join !== undefined) lines.push({ ...join, text: `members: initial join${formatEnd(join)}`, count: 1 });
-  const active = hosted.faults.list().map(describeActiveFault);
   const end = formatSeconds(hosted.engine.time.now);
   return [
     `timeline${omitted.length === 0 ? '' : ` (omitted: ${omitted.join(', ')})`}:`,
-    ...lines.sort(byTime).map(({ at, text }) => `  ${formatSeconds(at).padStart(end.length)}  ${text}`),
-    `  ${end}  test failed${active.length === 0 ? '' : `; still active: ${formatNames(active)}`}`,
+    ...lines.sort(byTime).map(({ at, text }) => `  ${formatSeconds(at).padStart(end.length)}  ${escapeControls(text)}`),
+    `  ${end}  ${describeEnd(hosted)}`,
   ];
 }
 
@@ -100,7 +132,7 @@ function shareLines(categories: readonly Category[]): Map<Category, readonly Lin
 }
 
 function listCategories(hosted: HostedNetwork): Category[] {
-  const { faults, nodes, links, members } = hosted.timeline;
+  const { faults, nodes, links, members, logs, totals } = hosted.trace;
   const latest = (noun: string, total: number, all: readonly Line[]): Category => ({
     noun,
     total,
@@ -112,6 +144,7 @@ function listCategories(hosted: HostedNetwork): Category[] {
     latest('earlier node change', nodes.total, nodes.changes.map(toLine)),
     latest('earlier link change', links.total, links.changes.map(toLine)),
     latest('earlier member change', members.total, describeMemberChanges(members.changes)),
+    latest('earlier log line', totals.logs, logs.slice(-MAX_TIMELINE_LINES).map(describeLogLine)),
     createMessageCategory(hosted),
   ];
 }
@@ -140,60 +173,45 @@ function describeMemberChanges(changes: readonly Change[]): Line[] {
   });
 }
 
+function describeLogLine({ at, sequence, node, text }: Note): Line {
+  return { at, sequence, text: `${node || 'the test'} logs ${shorten(text, MAX_TEXT_LENGTH)}`, count: 1 };
+}
+
 function createMessageCategory(hosted: HostedNetwork): Category {
-  const { messages: published, messageCount, isNodeName } = hosted.timeline;
-  const sent = listPrivateMessages(hosted);
-  const messages = [...published, ...sent].sort(byTime);
-  const situationOf = (message: SampledMessage) => {
+  const { trace } = hosted;
+  const sends = [...trace.sampledSends, ...trace.traffic.filter((event) => event.kind === 'send')].sort(byTime);
+  const messages = trace.sample(sends, MAX_EXAMINED_MESSAGES);
+  const fates = new MessageFates(hosted);
+  const situationOf = ({ message, phase }: Send) => {
     const { missing, late } = findDeliveryProblems(hosted, message);
-    return `${message.phase} ${missing.length + late.length}`;
+    return `${phase} ${missing.length + late.length} ${fates.findLoss(message)?.isFinal}`;
   };
-  const toLine = (message: SampledMessage) => ({ ...message, text: describeMessage(hosted, message), count: 1 });
+  const toLine = (send: Send) => ({ ...send, text: describeMessage(hosted, send, fates), count: 1 });
   return {
     noun: 'message',
-    total: messageCount + sent.length,
-    lines: (limit) => sampleMessages(messages, { limit, isNodeName, situationOf }).map(toLine),
+    total: trace.totals.sends,
+    lines: (limit) => sampleMessages(messages, { limit, isNodeName: trace.isNodeName, situationOf }).map(toLine),
   };
 }
 
-/** Returns the recent private messages that have left their origin. Explain covers the undelivered messages. */
-function listPrivateMessages({ tracer }: HostedNetwork): SampledMessage[] {
-  return tracer.messages.flatMap(({ origin, destination, text, hops: [hop] }) => {
-    if (hop === undefined) return [];
-    const message = { publisher: origin, channel: `privately to ${destination}:`, text: shortenPayload(text) };
-    return { ...message, at: hop.sentAt, sequence: Number.MAX_SAFE_INTEGER, omitted: 0, phase: 0 };
-  });
-}
-
-function describeMessage(hosted: HostedNetwork, message: SampledMessage): string {
-  const { publisher, channel, text, omitted } = message;
+function describeMessage(hosted: HostedNetwork, { at, node, message, omitted }: Send, fates: MessageFates): string {
   const { missing, late, lastArrival } = findDeliveryProblems(hosted, message);
   const notes = [];
   if (omitted > 0) notes.push(`after ${omitted} similar`);
   if (late.length > 0)
-    notes.push(`reached ${formatNames(late, MAX_NAMES)} up to ${formatSeconds(lastArrival - message.at)} later`);
-  const isInFlight = hosted.engine.time.now - message.at < LATE_MS && hosted.faults.list().length === 0;
+    notes.push(`reached ${formatNames(late, MAX_NAMES)} up to ${formatSeconds(lastArrival - at)} later`);
+  const isInFlight = hosted.engine.time.now - at < LATE_MS && hosted.faults.list().length === 0;
   const absence = isInFlight ? 'just sent, not yet at' : 'missing at';
   if (missing.length > 0) notes.push(`${absence} ${formatNames(missing, MAX_NAMES)}`);
-  const payload = text.replace(/\p{Cc}/gu, (each) => `\\x${each.charCodeAt(0).toString(16).padStart(2, '0')}`);
-  return `${publisher} sends ${channel && `${channel} `}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
+  const loss = fates.findLoss(message);
+  if (loss !== undefined) notes.push(loss.text);
+  const payload = formatPreview(message.payload, MAX_TEXT_LENGTH);
+  return `${node} sends ${describeChannel(message)}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }
 
-/** Returns the nodes that are missing a message or received it late, and the time of the last late arrival. */
-function findDeliveryProblems({ engine, network: { recorder } }: HostedNetwork, { at, rumor }: SampledMessage) {
-  const problems = { missing: [] as string[], late: [] as string[], lastArrival: 0 };
-  const record = rumor && recorder.deliveryTable.find(rumor.origin, rumor.id);
-  if (record === undefined) return problems;
-  engine.names.forEach((name, node) => {
-    if (engine.state(node) === 'removed') return;
-    if (!record.isStoredAt(node)) problems.missing.push(name);
-    // A node that restarted may have had the message before, so its latency counts from the restart.
-    else if (record.acceptedAt(node) - Math.max(at, recorder.startedAt(node)) >= LATE_MS) {
-      problems.late.push(name);
-      problems.lastArrival = Math.max(problems.lastArrival, record.acceptedAt(node));
-    }
-  });
-  return problems;
+function describeChannel({ kind, topic, destination }: Message): string {
+  if (kind === 'broadcast') return topic && `[${topic}] `;
+  return `${kind === 'private' ? 'privately' : kind} to ${destination}: `;
 }
 
 /** Returns the reasons why nodes exited unexpectedly, followed by the last output of the other external programs. */
@@ -216,14 +234,11 @@ async function describeProgram(engine: Engine, node: number): Promise<string[]> 
   return lines.length === 0 ? [] : [`last output of ${engine.names[node]}:`, ...lines];
 }
 
-function formatSubjects({ subjects, count }: Change): string {
+function formatSubjects({ occurrences, count }: Change): string {
+  const subjects = occurrences.slice(0, MAX_NAMES).map(({ subject }) => subject);
   return `${subjects.toSorted().join(', ')}${count > subjects.length ? ` and ${count - subjects.length} more` : ''}`;
 }
 
 function formatEnd({ at, until }: Pick<Change, 'at' | 'until'>): string {
   return until - at < 1 ? '' : `  (until ${formatSeconds(until)})`;
-}
-
-function byTime(a: Pick<Line, 'at' | 'sequence'>, b: Pick<Line, 'at' | 'sequence'>): number {
-  return a.at - b.at || a.sequence - b.sequence;
 }

@@ -239,7 +239,7 @@ export function withExplanations(
 }
 
 /** Decodes a request. Returns undefined for a malformed request, which the node then rejects. */
-function tryDecode<T>(type: { decode(bytes: Uint8Array): T }, bytes: Uint8Array): T | undefined {
+export function tryDecode<T>(type: { decode(bytes: Uint8Array): T }, bytes: Uint8Array): T | undefined {
   try {
     return type.decode(bytes);
   } catch {
