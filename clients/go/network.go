@@ -30,16 +30,17 @@ import (
 // A Network is safe for concurrent use. Its methods return errors of type [*Error].
 type Network struct {
 	// RPC is the generated gRPC client, for RPCs that have no method here. Set Network in each request to Name().
-	RPC        npb.NetworkServiceClient
-	address    string
-	token      string
-	name       string
-	seed       uint64
-	isEmulated bool
-	connection *grpc.ClientConn
-	clients    sync.Map // node name to *Node
-	warn       func(note string)
-	release    func() // frees what StartNetwork acquired; nil for a network from OpenNetwork
+	RPC         npb.NetworkServiceClient
+	address     string
+	token       string
+	name        string
+	seed        uint64
+	isEmulated  bool
+	connection  *grpc.ClientConn
+	clients     sync.Map // node name to *Node
+	warn        func(note string)
+	beforeClose func() // may be nil
+	release     func() // frees what StartNetwork acquired; nil for a network from OpenNetwork
 }
 
 // OpenNetwork returns a client for the named network on the running server at address (host:port). The caller must call
@@ -76,6 +77,7 @@ func connectNetwork(ctx context.Context, address string, c *config.Network) (*Ne
 		return nil, err
 	}
 	n.name, n.seed, n.isEmulated = summary.Name, summary.Seed, summary.Engine == EngineEmulated
+	n.beforeClose = c.BeforeClose
 	return n, nil
 }
 
@@ -123,6 +125,9 @@ func (n *Network) Seed() uint64 { return n.seed }
 // Close closes the connection. Unless the network comes from [OpenNetwork], Close also stops the nodes and frees their
 // resources. It is safe to call Close more than once.
 func (n *Network) Close() error {
+	if n.beforeClose != nil {
+		n.beforeClose()
+	}
 	err := closeConnection(n.connection)
 	if n.release != nil {
 		n.release()

@@ -4,7 +4,12 @@ package peerstertest
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,16 +37,19 @@ func Topology(name string, nodes int) peerster.NetworkOption {
 // a directory or server flags. The server is replaced if it fails or if a test changes its environment variables.
 //
 // The server's notes go to t.Log. If the test fails, StartNetwork logs a timeline of faults, member changes and
-// messages, and a command that reproduces the run.
+// messages, and a command that reproduces the run. It also writes the network's trace to a new directory in
+// [os.TempDir], as a text file and as a Lamport diagram, and logs both paths.
 //
 //	network := peerstertest.StartNetwork(t, peerster.WithTopology("line", 3), peerster.WithLoss(0.1))
 func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Network {
 	t.Helper()
 	run := currentRun(t)
 	var configured *config.Network
+	var takeDigest func()
 	testDefaults := config.Option(func(c *config.Network) error {
 		configured = c
 		c.MayShareServer = true
+		c.BeforeClose = func() { takeDigest() }
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
 		return run.complete(c.Request)
 	})
@@ -52,6 +60,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 		t.Fatal(err)
 	}
 	run.addNetwork(network, configured.Request)
+	takeDigest = sync.OnceFunc(run.reserveDigest(network))
 	t.Cleanup(func() {
 		if t.Failed() {
 			report(t, network, configured.ServerOutput)
@@ -68,11 +77,36 @@ func report(t testing.TB, network *peerster.Network, serverOutput func() string)
 	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
 	if response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name()}); err == nil {
-		t.Logf("%s", response.Text)
+		t.Logf("%s\n%s", response.Text, writeTrace(ctx, t.Name(), network))
 	}
 	if output := serverOutput(); output != "" {
 		t.Logf("last output of the server:\n%s", output)
 	}
+}
+
+var unsafeInFileName = regexp.MustCompile(`\W`)
+
+// writeTrace returns a line for each file, with its path or the reason why it is missing. The directory from t.TempDir
+// would not outlive the test.
+func writeTrace(ctx context.Context, testName string, network *peerster.Network) string {
+	directory, err := os.MkdirTemp("", "peerster-trace-")
+	if err != nil {
+		return fmt.Sprint("cannot write the trace: ", err)
+	}
+	name := fmt.Sprintf("%.60s-seed-%d", unsafeInFileName.ReplaceAllString(testName, "_"), network.Seed())
+	write := func(label, extension string, format pb.FailureReportFormat) string {
+		path := filepath.Join(directory, name+extension)
+		response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name(), Format: format})
+		if err == nil {
+			err = os.WriteFile(path, []byte(response.Text), 0o600)
+		}
+		if err != nil {
+			return fmt.Sprintf("cannot write the %s: %v", label, err)
+		}
+		return label + ": " + path
+	}
+	return write("trace", ".txt", pb.FailureReportFormat_FAILURE_REPORT_FORMAT_TRACE) + "\n" +
+		write("diagram", ".svg", pb.FailureReportFormat_FAILURE_REPORT_FORMAT_DIAGRAM)
 }
 
 // Eventually polls condition every 10 ms until it returns true, and calls t.Fatal if the timeout expires first. The

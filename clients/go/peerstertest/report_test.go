@@ -23,6 +23,7 @@ type failedTest struct {
 	testing.TB
 	logged   strings.Builder
 	cleanups []func()
+	files    []string // contents of the trace files
 }
 
 func (f *failedTest) Failed() bool                    { return true }
@@ -33,7 +34,19 @@ func (f *failedTest) end() string {
 	for _, cleanup := range slices.Backward(f.cleanups) {
 		cleanup()
 	}
+	f.files = removeTraces(f.logged.String())
 	return f.logged.String()
+}
+
+// removeTraces deletes the trace directories that a log names, and returns the contents of their files.
+func removeTraces(logged string) (contents []string) {
+	for _, match := range regexp.MustCompile(`(?m)^\s*(?:trace|diagram): (.*)$`).FindAllStringSubmatch(logged, -1) {
+		content, _ := os.ReadFile(match[1])
+		contents = append(contents, string(content))
+		_ = os.Remove(match[1])
+		_ = os.Remove(filepath.Dir(match[1])) // Succeeds after the last file.
+	}
+	return contents
 }
 
 func TestFailedTestLogsTimelineMissingRumorsAndSeed(t *testing.T) {
@@ -50,6 +63,9 @@ func TestFailedTestLogsTimelineMissingRumorsAndSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	logged := failed.end()
+	if len(failed.files) != 2 || !strings.Contains(failed.files[0], "hello") || !strings.Contains(failed.files[1], "<svg") {
+		t.Errorf("got files %q, want a trace and a diagram", failed.files)
+	}
 	for _, part := range []string{"0.000 s  n1 sends hello  (missing at n3)\n", "not converged:\n  n3 is missing rumor 1 from n1", "seed 7; reproduce with: go test"} {
 		if !strings.Contains(logged, part) {
 			t.Errorf("log does not contain %q:\n%s", part, logged)

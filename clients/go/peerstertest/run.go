@@ -43,6 +43,7 @@ var (
 
 // run is one repetition of one test.
 type run struct {
+	testName   string
 	repetition uint64 // starts at 0
 
 	mutex          sync.Mutex // guards the fields below
@@ -51,6 +52,9 @@ type run struct {
 	networkSeeds   []string   // distinct seeds of the networks
 	hasSeed        bool       // true once seed is chosen
 	mayUseFileSeed bool       // true if a network file can override seed
+	digests        []string   // in the order of creation; empty for a network that is not emulated
+	expected       []string   // digests of the run that this run replays
+	notice         string     // reason why the replay is not known to match
 }
 
 // runs tracks tests by name. The repetitions of a test never overlap, even if the test is parallel.
@@ -67,10 +71,11 @@ func currentRun(t testing.TB) *run {
 	if r := runs.active[name]; r != nil {
 		return r
 	}
-	r := &run{repetition: runs.counts[name]}
+	r := &run{testName: name, repetition: runs.counts[name]}
 	runs.active[name] = r
 	runs.counts[name]++
 	t.Cleanup(func() {
+		r.printReplayNotice()
 		if t.Failed() {
 			r.logReplayCommand(t)
 		}
@@ -95,6 +100,9 @@ func (r *run) complete(request *pb.CreateNetworkRequest) error {
 	}
 	seed, isFixed, err := chooseSeed(r.repetition)
 	if err != nil {
+		return err
+	}
+	if r.expected, err = expectedDigests(r.testName); err != nil {
 		return err
 	}
 	r.seed, r.hasSeed, request.DefaultSeed = seed, true, &seed
@@ -161,6 +169,9 @@ func (r *run) logReplayCommand(t testing.TB) {
 		words = slices.Insert(words, 0, fmt.Sprint("PEERSTER_DEFAULT_SEED=", r.seed))
 	} else {
 		words = append(words, fmt.Sprint("-peerster.seed=", r.seed))
+	}
+	if digests := strings.Join(r.digests, ","); strings.Trim(digests, ",") != "" {
+		words = append(words, "-peerster.digest="+digests)
 	}
 	for i, word := range words {
 		words[i] = quoteForShell(word)

@@ -51,7 +51,7 @@ func TestOptionsOverrideFlagsAndFlagsOverrideVariables(t *testing.T) {
 }
 
 func TestInvalidVariableFailsTest(t *testing.T) {
-	for _, name := range []string{"PEERSTER_DEFAULT_SEED", "PEERSTER_TEST_SEED", "PEERSTER_TEST_ENGINE"} {
+	for _, name := range []string{"PEERSTER_DEFAULT_SEED", "PEERSTER_TEST_SEED", "PEERSTER_TEST_ENGINE", "PEERSTER_TEST_DIGEST"} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(name, "-1")
 			if message := startFailure(t); !strings.Contains(message, name) || !strings.Contains(message, "must be") {
@@ -93,8 +93,38 @@ func TestLoggedCommandReplaysFailedRepetition(t *testing.T) {
 	}
 	replay := exec.Command("sh", "-c", commands[0][1])
 	replay.Dir = t.TempDir()
-	if output, _ := replay.CombinedOutput(); strings.Count(string(output), "unlucky seed") != 1 {
+	removeTraces(string(found))
+	output, _ := replay.CombinedOutput()
+	removeTraces(string(output))
+	if strings.Count(string(output), "unlucky seed") != 1 || strings.Contains(string(output), "peerster: Test") {
 		t.Fatalf("%s did not replay the failure:\n%s", commands[0][1], output)
+	}
+}
+
+func TestReplayThatDiffersPrintsNoticeAndPasses(t *testing.T) {
+	if *isChild {
+		network := peerstertest.StartNetwork(t, peerster.WithEngine(peerster.EngineEmulated), peerster.WithSeed(1))
+		_, err := network.Node("n1").Send(context.Background(), os.Getenv("TEXT"))
+		check(t, err)
+		check(t, network.Close())
+		if os.Getenv("FAIL") != "" {
+			t.Fail()
+		}
+		return
+	}
+	skipIfShort(t)
+	run := func(variables ...string) string {
+		child := exec.Command(os.Args[0], "-test.run="+t.Name(), "-child")
+		child.Env = append(append(os.Environ(), "TMPDIR="+t.TempDir()), variables...)
+		output, _ := child.CombinedOutput()
+		return string(output)
+	}
+	_, digest, _ := strings.Cut(regexp.MustCompile(`-peerster.digest=\w+`).FindString(run("TEXT=a", "FAIL=1")), "=")
+	for text, wantsNotice := range map[string]bool{"a": false, "b": true} {
+		output := run("TEXT="+text, "PEERSTER_TEST_DIGEST="+digest)
+		if !strings.Contains(output, "PASS") || strings.Contains(output, "peerster: "+t.Name()) != wantsNotice {
+			t.Errorf("got %q for the text %q and the digest %q", output, text, digest)
+		}
 	}
 }
 

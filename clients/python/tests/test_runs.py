@@ -47,6 +47,35 @@ def test_printed_command_replays_only_the_failed_run(pytester: pytest.Pytester, 
     again = replay(pytester, result)
     again.assert_outcomes(failed=1)
     assert failures(again) == ["unlucky"]
+    again.stdout.no_fnmatch_line("peerster: *::test_seed*")
+
+
+def test_replay_that_differs_prints_a_notice_and_passes(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pytester.makepyfile("""
+        import os
+
+        def test_message(peerster_network):
+            with peerster_network(nodes=2) as closed:
+                closed["n1"].send(os.environ["TEXT"])
+            peerster_network(nodes=2, engine="local")
+            peerster_network(nodes=2)["n1"].send("hello")
+            assert os.environ["OUTCOME"] == "pass"
+    """)
+    monkeypatch.setenv("TEXT", "a")
+    monkeypatch.setenv("OUTCOME", "fail")
+    output = pytester.runpytest_inprocess().stdout.str()
+    [flag] = re.findall(r"--peerster-digest \w+,,\w+", output)
+    assert "hello" in Path(re.findall(r"^trace: (.*)", output, re.M)[-1]).read_text(encoding="utf-8")
+    assert "<svg" in Path(re.findall(r"^diagram: (.*)", output, re.M)[-1]).read_text(encoding="utf-8")
+
+    monkeypatch.setenv("OUTCOME", "pass")
+    pytester.runpytest_inprocess(*flag.split()).stdout.no_fnmatch_line("peerster: *::test_message: *")
+    monkeypatch.setenv("TEXT", "b")
+    changed = pytester.runpytest_inprocess(*flag.split(), "-n1")
+    changed.assert_outcomes(passed=1)
+    changed.stdout.fnmatch_lines(["peerster: *::test_message: *"])
 
 
 def test_runs_renew_module_fixtures_and_skip_unrelated_tests(
@@ -123,7 +152,8 @@ def test_seeds_follow_their_precedence(pytester: pytest.Pytester, monkeypatch: p
 
 
 @pytest.mark.parametrize(
-    ("option", "bad", "good"), [("engine", "fast", "local"), ("seed", "-1", "0"), ("runs", "0", "1")]
+    ("option", "bad", "good"),
+    [("engine", "fast", "local"), ("seed", "-1", "0"), ("runs", "0", "1"), ("digest", "x", "0a")],
 )
 def test_invalid_variable_is_an_error_unless_a_flag_overrides_it(
     pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, option: str, bad: str, good: str

@@ -18,6 +18,7 @@ var (
 func TestBugIsFoundAndReplayed(t *testing.T) {
 	t.Setenv("PEERSTER_DEFAULT_SEED", "1")
 	t.Setenv("PEERSTER_TEST_SEED", "")
+	t.Setenv("TMPDIR", t.TempDir()) // The failed runs write their traces there.
 	found := runFailingTests(t, "^TestPartitionAndRestart$", "-buggy", "-test.failfast", "-test.count=50")
 	failure, command := failurePattern.FindString(found), commandPattern.FindStringSubmatch(found)
 	if failure == "" || command == nil {

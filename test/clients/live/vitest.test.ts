@@ -57,6 +57,16 @@ test('each run gets a new seed, and the printed command replays only the failed 
   expect(replay).toContain("{ engine: 'local', seed: 11 }");
 });
 
+test('a failed test writes its trace, and a replay that differs prints a notice and passes', async () => {
+  const { run } = createProject();
+  const output = await run('TEXT=a FAIL=1 npx vitest run replay');
+  expect(readFileSync(`${/^trace: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('hello');
+  expect(readFileSync(`${/^diagram: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('<svg');
+  const command = /to replay this run: (.*)/.exec(output)?.[1];
+  expect(await run(`TEXT=a ${command}`)).not.toContain('peerster: sends a message');
+  expect(await run(`TEXT=b ${command}`)).toMatch(/peerster: sends a message: .*exit status 0$/s);
+});
+
 test('several runs with a fixed seed cause one warning', async () => {
   const output = await createProject().run('PEERSTER_TEST_RUNS=3 PEERSTER_TEST_SEED=0 npx vitest run runs -t fails');
   expect(output.match(/repeated runs use the same seed/g)).toHaveLength(1);

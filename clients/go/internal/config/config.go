@@ -30,6 +30,8 @@ type Network struct {
 	MayShareServer bool
 	// Warn receives the server's notes.
 	Warn func(note string)
+	// BeforeClose, if set, runs at the beginning of every call of Close.
+	BeforeClose func()
 	// ServerOutput is set when the network starts. It returns what the server has printed since then.
 	ServerOutput func() string
 }

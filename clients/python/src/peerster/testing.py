@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol, TypedDict
+from urllib.parse import quote
 
 from peerster import aio
 from peerster._creation import NetworkKeywords, Topology
@@ -22,7 +23,7 @@ from peerster.errors import PeersterError
 from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.v1.node_pb2 import GetNodeRequest
-from peerster.v1alpha.network_pb2 import GetFailureReportRequest
+from peerster.v1alpha import network_pb2 as pb
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -83,11 +84,15 @@ _ROUTINE_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN send
 """Matches the lines that a node prints for every packet, even when idle. For networks, the server filters them."""
 
 
-def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
+def describe_failure(
+    target: Node | Network, trace_directory: Callable[[], Path] | None = None
+) -> list[tuple[str, str]]:
     """Collects diagnostics for a failed test.
 
     Args:
         target: A node or a network that the test used.
+        trace_directory: A function that returns an existing directory. If it is set, a network's trace is written there
+            as a text file and as a Lamport diagram, and the report contains both paths.
 
     Returns:
         Report sections as (heading, text) pairs: the recent output of a node, or a network's timeline of faults,
@@ -95,7 +100,7 @@ def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
     """
     try:
         if isinstance(target, Network):
-            return _network_sections(target)
+            return _network_sections(target, trace_directory)
         # A node writes its output after it has responded to a call, but before it handles the next call.
         with suppress(PeersterError):
             target._call(target.rpc.GetNode, GetNodeRequest(), _FLUSH_TIMEOUT_SECONDS)
@@ -111,7 +116,25 @@ def _process_sections(target: Node | Network, name: str) -> list[tuple[str, str]
     return [(f"peerster {name}, recent output", "\n".join(lines))] if lines else []
 
 
-def _network_sections(network: Network) -> list[tuple[str, str]]:
-    report = network._call(network.rpc.GetFailureReport, GetFailureReportRequest(network=network.name))
+def _network_sections(network: Network, trace_directory: Callable[[], Path] | None) -> list[tuple[str, str]]:
+    report = network._call(network.rpc.GetFailureReport, pb.GetFailureReportRequest(network=network.name))
     title = f"peerster network {network.name} (seed {network.seed})"
-    return [*_process_sections(network, network.address), (title, report.text)]
+    files = [] if trace_directory is None else _write_trace(network, trace_directory)
+    return [*_process_sections(network, network.address), (title, "\n".join([report.text, *files]))]
+
+
+def _write_trace(network: Network, trace_directory: Callable[[], Path]) -> list[str]:
+    """Returns a line for each file, with its path or the reason why it is missing."""
+    lines = []
+    for label, suffix, form in (
+        ("trace", "txt", pb.FAILURE_REPORT_FORMAT_TRACE),
+        ("diagram", "svg", pb.FAILURE_REPORT_FORMAT_DIAGRAM),
+    ):
+        try:
+            request = pb.GetFailureReportRequest(network=network.name, format=form)
+            path = trace_directory() / f"{quote(network.name, safe='')}-seed-{network.seed}.{suffix}"
+            path.write_text(network._call(network.rpc.GetFailureReport, request).text, encoding="utf-8")
+            lines.append(f"{label}: {path}")
+        except (OSError, PeersterError) as error:
+            lines.append(f"cannot write the {label}: {error}")
+    return lines

@@ -2,7 +2,8 @@
 
 The fixtures are session-scoped factories, so tests and fixtures of every scope can use them. A node or network stops
 together with the test, fixture or Hypothesis example that started it. The report of a failed test includes a timeline
-of each network, the recent output of each standalone node, and a command that reproduces the run.
+of each network with the paths of its trace and diagram, the recent output of each standalone node, and a command that
+reproduces the run.
 
 pytest loads this module in every project in which the package is installed, so the client and gRPC are imported only
 when a fixture is used.
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from pytest_peerster._digests import check_replay
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
 from pytest_peerster._owners import Owners
 from pytest_peerster._runs import (
@@ -33,6 +35,8 @@ if TYPE_CHECKING:
 
 _OWNERS = pytest.StashKey[Owners]()
 _FACTORY = pytest.StashKey["Factory"]()
+_NOTICE_ATTRIBUTE = "peerster_replay_notice"
+"""Attribute of a test's report, which pytest-xdist sends to the main process."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -66,8 +70,15 @@ def pytest_report_header(config: pytest.Config) -> str:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Warns if repetitions did not explore different seeds."""
-    reused = find_reused_seeds(report for reports in terminalreporter.stats.values() for report in reports)
+    """Warns if a replay differed from the original run, or if repetitions did not explore different seeds."""
+    reports = [report for reports in terminalreporter.stats.values() for report in reports]
+    if differing := [report for report in reports if getattr(report, _NOTICE_ATTRIBUTE, "")]:
+        notice = getattr(differing[0], _NOTICE_ATTRIBUTE)
+        terminalreporter.write_line(f"peerster: {differing[0].nodeid}: {notice}", yellow=True)
+        if len(differing) > 1:
+            advice = "a digest describes one run of one test, so select only that test or unset PEERSTER_TEST_DIGEST"
+            terminalreporter.write_line(f"peerster: {len(differing)} tests differed; {advice}", yellow=True)
+    reused = find_reused_seeds(reports)
     if reused:
         test, seed = min(reused.items())
         others = f" ({len(reused)} tests reused a seed)" if len(reused) > 1 else ""
@@ -205,10 +216,16 @@ def pytest_runtest_makereport(
     report = yield
     if call.when == "call":
         record_seeds(item, report, [seed for owner in owners for seed in owner.network_seeds])
+    digests, expected = item.config.stash[_OWNERS].digests(item), item.config.stash[OPTIONS].digests
+    # A replay is checked before the teardown, so the digests after a failed teardown would never match.
+    is_end = call.when == "call" or (call.when == "setup" and report.failed)
+    if is_end and (report.failed or expected) and (notice := check_replay(digests, expected)):
+        setattr(report, _NOTICE_ATTRIBUTE, notice)
     if report.failed and is_relevant:
-        report.sections.extend(section for owner in owners for section in owner.describe())
+        report.sections.extend(item.config.stash[_OWNERS].describe(owners))
         seeds = {seed for owner in owners for seed in owner.seeds}
-        report.sections.append(("peerster, command to reproduce", replay_command(item, seeds)))
+        command = replay_command(item, seeds, [digest.value for digest in digests] if is_end else [])
+        report.sections.append(("peerster, command to reproduce", command))
     return report
 
 

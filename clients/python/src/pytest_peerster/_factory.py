@@ -17,6 +17,7 @@ from peerster import Network, Node, PeersterError, aio
 from peerster._creation import Topology, build_create_request, server_command, server_flags
 from peerster._credentials import Directory
 from peerster.sync._start import start_program
+from pytest_peerster._digests import MAX_DIGESTS, Digest
 from pytest_peerster._options import Options
 from pytest_peerster._owners import Owner, Owners
 from pytest_peerster._runs import run_seed
@@ -35,7 +36,7 @@ class Factory:
         self.servers = SharedServers(start_directory)
         self._options = options
         self._owners = owners
-        self._directories = directories
+        self._directories = owners.directories = directories
 
     def start_node(self, name: str | None = None, **options: Any) -> Node:
         owner = self._owners.current()
@@ -104,6 +105,12 @@ class Factory:
             raise
         network._default_timeout = _DEFAULT_TIMEOUT_SECONDS
         owner.add(network)
+        if len(owner.digests) < MAX_DIGESTS:
+            digest = Digest(network)
+            owner.digests.append(digest)
+            network._before_close = lambda: digest.update(
+                self._owners.digests(self._owners.item), self._options.digests
+            )
         owner.network_seeds.append(network.seed)
         if not has_own_seed:
             owner.seeds.add(network.seed)

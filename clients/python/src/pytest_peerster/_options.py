@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import random
+import re
 from dataclasses import dataclass
 
 import pytest
@@ -25,6 +26,7 @@ class Options:
     seed: int
     is_seed_fixed: bool
     runs: int
+    digests: tuple[str, ...]
 
 
 OPTIONS = pytest.StashKey[Options]()
@@ -48,6 +50,11 @@ def add_options(parser: pytest.Parser) -> None:
         help="seed for networks (default: $PEERSTER_TEST_SEED, the network file's seed, or a new seed for each run)",
     )
     group.addoption(
+        "--peerster-digest",
+        metavar="DIGESTS",
+        help="print a notice if the run differs from the run with these digests (default: $PEERSTER_TEST_DIGEST)",
+    )
+    group.addoption(
         "--peerster-runs",
         metavar="N",
         help="run each test that uses a network N times with different seeds (default: $PEERSTER_TEST_RUNS, or 1)",
@@ -68,6 +75,7 @@ def read_options(config: pytest.Config) -> Options:
         seed=_choose_base_seed(config) if fixed_seed is None else fixed_seed,
         is_seed_fixed=fixed_seed is not None,
         runs=_parse_integer(*_look_up(config, "runs"), 1, _MAX_RUNS) or 1,
+        digests=_parse_digests(*_look_up(config, "digest")),
     )
 
 
@@ -83,6 +91,12 @@ def _look_up(config: pytest.Config, option: str) -> tuple[str, str]:
     flag, variable = f"--peerster-{option}", f"PEERSTER_TEST_{option.upper()}"
     value = config.getoption(flag)
     return (flag, value) if value else (variable, os.environ.get(variable, ""))
+
+
+def _parse_digests(source: str, text: str) -> tuple[str, ...]:
+    if not re.fullmatch("[0-9a-f,]*", text):
+        raise pytest.UsageError(f'invalid {source} value "{text}": must be copied from the command of a failed test')
+    return tuple(text.split(",")) if text else ()
 
 
 def _parse_integer(source: str, text: str, minimum: int, maximum: int) -> int | None:

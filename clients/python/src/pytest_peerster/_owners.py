@@ -6,12 +6,17 @@ current test. The resource stops when its owner ends.
 
 from __future__ import annotations
 
+import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import cache, partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
+
+from pytest_peerster._digests import MAX_DIGESTS, Digest
 
 if TYPE_CHECKING:
     from peerster import Network, Node
@@ -22,6 +27,8 @@ class Owner:
 
     Attributes:
         is_shared: Whether the owner is a fixture that outlives a test.
+        digests: The digests of the first networks, in the order of creation. The examples of Hypothesis are not
+            checked, because a replay runs other examples.
         network_seeds: The seed of each network, in the order of creation.
         seeds: The seeds in use that ``--peerster-seed`` would override.
         saved_sections: Diagnostics of resources that stopped before pytest created the report.
@@ -29,6 +36,7 @@ class Owner:
 
     def __init__(self, *, is_shared: bool = False) -> None:
         self.is_shared = is_shared
+        self.digests: list[Digest] = []
         self.network_seeds: list[int] = []
         self.resources: list[Node | Network] = []
         self.seeds: set[int] = set()
@@ -40,15 +48,18 @@ class Owner:
         if self._has_ended:  # Another thread was still starting the resource.
             self.end()
 
-    def describe(self) -> list[tuple[str, str]]:
+    def describe(self, trace_directory: Callable[[], Path] | None) -> list[tuple[str, str]]:
         from peerster.testing import describe_failure
 
         # A loop can close thousands of networks. Only the last closed resource can be relevant to the failure.
         shown = [each for each in self.resources if not each._closed or each is self.resources[-1]]
-        return [*self.saved_sections, *(section for each in shown for section in describe_failure(each))]
+        sections = [section for each in shown for section in describe_failure(each, trace_directory)]
+        return [*self.saved_sections, *sections]
 
     def end(self) -> None:
         self._has_ended = True
+        for digest in self.digests:
+            digest.network._before_close = None
         resources, self.resources = self.resources, []
         with ExitStack() as stack:
             for resource in resources:
@@ -65,6 +76,7 @@ class Owners:
         self._test = Owner()
         self._fixtures: dict[pytest.FixtureRequest, Owner] = {}
         self._in_setup: list[Owner] = []
+        self.directories: pytest.TempPathFactory | None = None
 
     def begin_test(self, item: pytest.Item) -> None:
         self.item, self._test = item, Owner()
@@ -100,6 +112,16 @@ class Owners:
         ]
         return [*fixtures, self._test]
 
+    def digests(self, item: pytest.Item) -> list[Digest]:
+        """Returns the digests that belong in the replay command of the current test."""
+        return [digest for owner in self.of_test(item) for digest in owner.digests][:MAX_DIGESTS]
+
+    def describe(self, owners: list[Owner]) -> list[tuple[str, str]]:
+        """Returns the report sections of a failed test, and writes its traces to a new temporary directory."""
+        name, directories = re.sub(r"\W", "_", self.item.name, flags=re.ASCII)[:60], self.directories
+        trace_directory = cache(partial(directories.mktemp, f"{name}-trace")) if directories else None
+        return [section for owner in owners for section in owner.describe(trace_directory)]
+
     def _example_owner(self) -> Owner | None:
         hypothesis = sys.modules.get("hypothesis.control")
         if hypothesis is None or not hypothesis.currently_in_test_context():
@@ -110,7 +132,7 @@ class Owners:
 
         def end_example() -> None:
             if is_reported and sys.exc_info()[1] is not None:
-                test.saved_sections += example.describe()
+                test.saved_sections += self.describe([example])
             example.end()
 
         hypothesis.cleanup(end_example)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from typing import Any
 
 import pytest
@@ -36,7 +36,7 @@ def run_seed(item: pytest.Item, *, is_shared: bool = False) -> int:
     return (options.seed + repetition) % (MAX_SEED + 1)
 
 
-def replay_command(item: pytest.Item, seeds: Set[int]) -> str:
+def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -> str:
     """Returns the shell command that runs a test once more. ``seeds`` are the seeds that the test did not specify."""
     options = item.config.stash[OPTIONS]
     if len(seeds) > 1:  # --peerster-seed would make the seeds equal, so select the run from the original repetitions.
@@ -53,6 +53,8 @@ def replay_command(item: pytest.Item, seeds: Set[int]) -> str:
     command += [*seed_flags, "--peerster-runs", str(runs)]
     if _is_repeated_by_flag(item):
         command += ["--count", str(count)]
+    if any(digests):
+        command += ["--peerster-digest", ",".join(digests)]
     return shlex.join(command)
 
 

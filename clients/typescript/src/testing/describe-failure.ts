@@ -1,6 +1,14 @@
-import { NetworkEngine, networkEngineToJSON } from '../../../../src/gen/peerster/v1alpha/network.js';
+import { mkdtemp, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  FailureReportFormat,
+  NetworkEngine,
+  networkEngineToJSON,
+} from '../../../../src/gen/peerster/v1alpha/network.js';
 import { Network } from '../network.js';
 import type { Node } from '../node.js';
+import type { CallOptions } from '../options.js';
 import type { Program } from './program.js';
 
 /** Maximum number of output lines shown for each node. */
@@ -18,24 +26,50 @@ const STARTUP_LINE = /^\S+ info \[.*\] node started /;
  * Returns diagnostics for a failed test. The fixtures of `peerster/vitest` call this function automatically.
  *
  * @param subject - A network that is still running, or a node from `startNode`.
+ * @param testName - If set, a network's trace is written to a new temporary directory, as a text file and as a Lamport
+ *   diagram. The files are named after the test, and the result contains both paths.
  * @returns The recent output of a node, or a network's timeline followed by its engine and seed.
  * @throws {PeersterError} If the node or the server is down or does not respond within 10 seconds.
  */
-export async function describeFailure(subject: Network | (Node & { readonly program: Program })): Promise<string> {
-  if (subject instanceof Network) return describeNetwork(subject);
+export async function describeFailure(
+  subject: Network | (Node & { readonly program: Program }),
+  testName?: string,
+): Promise<string> {
+  if (subject instanceof Network) return describeNetwork(subject, testName);
   const { name } = await subject.info({ signal: AbortSignal.timeout(TIMEOUT_MS) });
   const lines = subject.program.output.filter((line) => !ROUTINE_LINE.test(line) && !STARTUP_LINE.test(line));
   return formatOutput(name, lines.slice(-MAX_LINES_SHOWN)).join('\n');
 }
 
-async function describeNetwork(network: Network): Promise<string> {
+async function describeNetwork(network: Network, testName: string | undefined): Promise<string> {
   const options = { signal: AbortSignal.timeout(TIMEOUT_MS) };
   const { text } = await network.rpc.getFailureReport({ network: network.name }, options);
   const { network: summary } = await network.info(options);
   const engine = networkEngineToJSON(summary?.engine ?? NetworkEngine.NETWORK_ENGINE_UNSPECIFIED)
     .replace('NETWORK_ENGINE_', '')
     .toLowerCase();
-  return `${text}\nto reproduce, create the network with { engine: '${engine}', seed: ${summary?.seed} }`;
+  const files = testName === undefined ? [] : await writeTrace(network, testName, options);
+  const advice = `to reproduce, create the network with { engine: '${engine}', seed: ${summary?.seed} }`;
+  return [text, ...files, advice].join('\n');
+}
+
+/** Returns a line for each file, with its path or the reason why it is missing. */
+function writeTrace(network: Network, testName: string, options: CallOptions): Promise<readonly string[]> {
+  const directory = mkdtemp(join(tmpdir(), 'peerster-trace-'));
+  const name = `${testName.replaceAll(/\W/g, '_').slice(0, 60)}-seed-${network.seed}`;
+  const write = async (label: string, extension: string, format: FailureReportFormat): Promise<string> => {
+    try {
+      const path = join(await directory, `${name}.${extension}`);
+      await writeFile(path, (await network.rpc.getFailureReport({ network: network.name, format }, options)).text);
+      return `${label}: ${path}`;
+    } catch (error) {
+      return `cannot write the ${label}: ${(error as Error).message}`;
+    }
+  };
+  return Promise.all([
+    write('trace', 'txt', FailureReportFormat.FAILURE_REPORT_FORMAT_TRACE),
+    write('diagram', 'svg', FailureReportFormat.FAILURE_REPORT_FORMAT_DIAGRAM),
+  ]);
 }
 
 function formatOutput(name: string, lines: readonly string[]): readonly string[] {

@@ -1,7 +1,8 @@
 import { invalidStateError } from '../errors.js';
-import type { Network } from '../network.js';
+import { Network } from '../network.js';
 import type { Node } from '../node.js';
 import { describeFailure } from './describe-failure.js';
+import type { ReplayCheck } from './replay-check.js';
 import { startSharedNetwork } from './shared-server.js';
 import type { Started, StartNetworkOptions } from './start.js';
 import { readTestSettings, warnOnce } from './test-settings.js';
@@ -16,8 +17,19 @@ export class TestScope {
   private readonly clients = new Map<Started<Node | Network>, number>();
   private isClosed = false;
 
-  /** @param repetition - Number of earlier runs of the same test. */
-  constructor(private readonly repetition: number) {}
+  /**
+   * @param repetition - Number of earlier runs of the same test.
+   * @param check - Receives the networks of the scope.
+   */
+  constructor(
+    private readonly repetition: number,
+    private readonly check?: ReplayCheck,
+  ) {}
+
+  /** The open networks, in the order of their creation. */
+  get networks(): readonly Network[] {
+    return [...this.clients.keys()].filter((client) => client instanceof Network);
+  }
 
   /** Starts a network. Its seed comes from the options, PEERSTER_TEST_SEED, the file or the repetition, in that order. */
   async startNetwork(options: StartNetworkOptions = {}): Promise<Started<Network>> {
@@ -48,8 +60,10 @@ export class TestScope {
     }
     this.clients.set(client, client.program.lineCount);
     const close = client.close.bind(client);
-    client.close = () => {
+    if (client instanceof Network) this.check?.add(client);
+    client.close = async () => {
       this.clients.delete(client);
+      if (client instanceof Network && !this.isClosed) await this.check?.take(client);
       return close();
     };
     return client;
@@ -61,9 +75,9 @@ export class TestScope {
   }
 
   /** Returns diagnostics for each open client, or the last output of its process if the process does not respond. */
-  describe(): Promise<readonly string[]> {
+  describe(testName: string | undefined): Promise<readonly string[]> {
     const descriptions = Array.from(this.clients, ([client, earlierLineCount]) =>
-      describeFailure(client).catch(({ message }: Error) => {
+      describeFailure(client, testName).catch(({ message }: Error) => {
         const { output, lineCount } = client.program;
         const count = Math.min(lineCount - earlierLineCount, MAX_FALLBACK_LINES);
         return [`cannot collect diagnostics: ${message}`, ...output.slice(output.length - count)].join('\n  ');

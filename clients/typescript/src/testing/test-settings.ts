@@ -15,6 +15,8 @@ export interface TestSettings {
   /** Seed of the first repetition if no seed is fixed. */
   readonly baseSeed: number;
   readonly runs: number;
+  /** Digests of the networks in the run that a test replays, or an empty array. */
+  readonly digests: readonly string[];
 }
 
 /** Reads the current settings. Throws `INVALID_REQUEST` if a variable has an invalid value. */
@@ -25,6 +27,7 @@ export function readTestSettings(): TestSettings {
     fixedSeed: readInteger('PEERSTER_TEST_SEED', 0),
     baseSeed: readInteger('PEERSTER_DEFAULT_SEED', 0) ?? RANDOM_SEED,
     runs: readInteger('PEERSTER_TEST_RUNS', 1) ?? 1,
+    digests: readDigests(),
   };
 }
 
@@ -32,6 +35,15 @@ export function readTestSettings(): TestSettings {
 export function warnOnce(message: string): void {
   if (!warnings.has(message)) console.warn(`peerster: ${message}`);
   warnings.add(message);
+}
+
+function readDigests(): readonly string[] {
+  const text = process.env['PEERSTER_TEST_DIGEST'];
+  if (!text) return [];
+  if (/^[\da-f,]+$/.test(text)) return text.split(',');
+  throw invalidRequestError(
+    `invalid PEERSTER_TEST_DIGEST value "${text}": must be copied from the command of a failed test`,
+  );
 }
 
 function readInteger(name: string, min: number): number | undefined {

@@ -63,7 +63,12 @@ export function repetitionOf(task: Task): number {
 }
 
 /** Returns a shell command that replays only this run. `seeds` are the seeds that the test did not specify. */
-export function formatReplayCommand(task: Task, settings: TestSettings, seeds: ReadonlySet<number>): string {
+export function formatReplayCommand(
+  task: Task,
+  settings: TestSettings,
+  seeds: ReadonlySet<number>,
+  digests: readonly string[],
+): string {
   const { engine, fixedSeed = '', baseSeed, runs } = settings;
   // PEERSTER_TEST_SEED would make different seeds equal. In that case, select the run from the original repetitions.
   const hasOneSeed = seeds.size === 1;
@@ -78,6 +83,7 @@ export function formatReplayCommand(task: Task, settings: TestSettings, seeds: R
     ...(program && { PEERSTER_PROGRAM: program }),
     ...(engine && { PEERSTER_TEST_ENGINE: engine }),
     ...variables,
+    ...(digests.some(Boolean) && { PEERSTER_TEST_DIGEST: digests.join() }),
   };
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${quote(String(value))}`);
   return [...assignments, 'npx vitest run', ...selectFile(task.file).map(quote), '-t', quote(pattern)].join(' ');

@@ -6,6 +6,7 @@
 
 import { test as baseTest, type TestAPI, type TestContext } from 'vitest';
 import type { Network } from '../network.js';
+import { ReplayCheck } from './replay-check.js';
 import { type Started, type StartNetworkOptions, startNode } from './start.js';
 import { TestScope } from './test-scope.js';
 import { readTestSettings, warnOnce } from './test-settings.js';
@@ -49,8 +50,10 @@ export interface PeersterFixtures {
  * The networks of a test process share one server. The variables PEERSTER_TEST_ENGINE and PEERSTER_TEST_SEED set their
  * engine and seed, and PEERSTER_TEST_RUNS runs each test that uses `startNetwork` with that many seeds.
  *
- * If a test fails, the fixtures append the output of `describeFailure` and a replay command to its error. A network that
- * the test has closed, for example with `await using`, is freed immediately and has no diagnostics.
+ * If a test fails, the fixtures append the output of `describeFailure` and a replay command to its error, and write
+ * the trace of each network to a temporary directory. A network that the test has closed, for example with
+ * `await using`, is freed immediately and has no diagnostics. The command sets PEERSTER_TEST_DIGEST, so that a replay
+ * prints a notice if it differs from the original run.
  *
  * @example
  * ```ts
@@ -76,16 +79,23 @@ export const test: TestAPI<PeersterFixtures> = multiplyRuns(
 
 /** Provides a scope to a test. After the test, reports diagnostics if it failed and closes everything that it started. */
 async function provideScope(task: TestContext['task'], use: (scope: TestScope) => Promise<void>): Promise<void> {
-  const scope = new TestScope(repetitionOf(task));
+  const check = new ReplayCheck(settings.digests);
+  for (const network of suiteScope.networks) check.add(network);
+  const scope = new TestScope(repetitionOf(task), check);
   // A task keeps the errors of its earlier repetitions.
   const earlierErrorCount = task.result?.errors?.length ?? 0;
   suiteScope.skipOutput();
   await use(scope);
   const error = task.result?.errors?.slice(earlierErrorCount).at(-1);
+  const notice = error !== undefined || check.expected.length > 0 ? await check.finish() : '';
+  // Some reporters hide the console output of a test that passes.
+  if (notice !== '') process.stderr.write(`peerster: ${task.name}: ${notice}\n`);
   if (error !== undefined) {
-    for (const text of [...(await suiteScope.describe()), ...(await scope.describe())]) appendToError(error, text);
+    const testName = task.fails === true ? undefined : task.name; // An expected failure leaves no files behind.
+    for (const each of [suiteScope, scope])
+      for (const text of await each.describe(testName)) appendToError(error, text);
     const seeds = new Set([...suiteScope.seeds, ...scope.seeds]);
-    appendToError(error, `to replay this run: ${formatReplayCommand(task, settings, seeds)}`);
+    appendToError(error, `to replay this run: ${formatReplayCommand(task, settings, seeds, check.digests)}`);
   }
   await scope.close();
 }

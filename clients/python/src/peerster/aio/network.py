@@ -94,6 +94,7 @@ class Network:
         self._node_template._owns_channel = False
         self.rpc = self._node_template._network_rpc
         self._release: Callable[[], None] | None = None
+        self._before_close: Callable[[], None] | None = None
         self._closed = False
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
@@ -227,6 +228,9 @@ class Network:
 
     async def close(self) -> None:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
+        before_close, self._before_close = self._before_close, None
+        if before_close is not None:
+            await run_blocking(before_close)
         self._closed = True
         await close_channel(self._channel)
         if self._release is not None:

@@ -1,0 +1,79 @@
+// This file records the digests of a test's networks, which reveal whether a replay has repeated the original run. A
+// digest is taken when its network is closed, whether the test passes or fails.
+
+package peerstertest
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/peerster/peerster/clients/go"
+	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+var digestFlag = flag.String("peerster.digest", "", "print a notice if the run differs from the run with these digests (default: $PEERSTER_TEST_DIGEST)")
+
+const (
+	maxDigests    = 16 // keeps the replay command short if a test starts networks in a loop
+	digestTimeout = 5 * time.Second
+)
+
+// expectedDigests returns the digests of the run that the named test replays, if any. "go test -run" also runs the
+// parents and the subtests of the selected test, to which the digests do not apply.
+func expectedDigests(testName string) ([]string, error) {
+	source, text := "-peerster.digest", *digestFlag
+	if text == "" {
+		source, text = "PEERSTER_TEST_DIGEST", os.Getenv("PEERSTER_TEST_DIGEST")
+	}
+	if strings.Trim(text, "0123456789abcdef,") != "" {
+		return nil, fmt.Errorf("invalid %s value %q: must be copied from the command of a failed test", source, text)
+	}
+	pattern := flag.Lookup("test.run")
+	if text == "" || pattern != nil && strings.Count(pattern.Value.String(), "/") != strings.Count(testName, "/") {
+		return nil, nil
+	}
+	return strings.Split(text, ","), nil
+}
+
+// reserveDigest gives a new network its position among the digests, and returns the function that takes its digest.
+func (r *run) reserveDigest(network *peerster.Network) func() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	position := len(r.digests)
+	if position == maxDigests {
+		return func() {}
+	}
+	r.digests = append(r.digests, "")
+	request := &pb.GetFailureReportRequest{Network: network.Name(), Format: pb.FailureReportFormat_FAILURE_REPORT_FORMAT_DIGEST_ONLY}
+	if position < len(r.expected) {
+		request.ExpectedDigest = r.expected[position]
+	}
+	return func() {
+		ctx, cancel := context.WithTimeout(context.Background(), digestTimeout)
+		defer cancel()
+		response, err := network.RPC.GetFailureReport(ctx, request)
+		r.mutex.Lock()
+		defer r.mutex.Unlock()
+		r.digests[position], r.notice = response.GetDigest(), cmp.Or(r.notice, response.GetReplayNotice())
+		if err != nil && request.ExpectedDigest != "" {
+			r.notice = cmp.Or(r.notice, fmt.Sprint("cannot check the replay: ", err))
+		}
+	}
+}
+
+// printReplayNotice writes to the standard error, because "go test" hides the log of a test that passes.
+func (r *run) printReplayNotice() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.notice == "" && len(r.expected) > 0 && len(r.digests) != len(r.expected) {
+		r.notice = fmt.Sprintf("this run differs from the original run: the number of networks is %d, not %d", len(r.digests), len(r.expected))
+	}
+	if r.notice != "" {
+		fmt.Fprintf(os.Stderr, "peerster: %s: %s\n", r.testName, r.notice)
+	}
+}

@@ -1,0 +1,57 @@
+"""Digests of a test's networks, which reveal whether a replay has repeated the original run.
+
+A digest is taken when the test closes its network, or else when the test function ends, whether it passes or fails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from peerster import Network
+
+MAX_DIGESTS = 16
+"""Keeps the replay command short if a test starts networks in a loop. Later networks are not checked."""
+_TIMEOUT_SECONDS = 5.0
+
+
+class Digest:
+    """The digest of one network.
+
+    Attributes:
+        value: The digest, or an empty string if the network is not emulated or did not respond.
+        notice: The reason why the replay is not known to match, or an empty string.
+    """
+
+    def __init__(self, network: Network) -> None:
+        self.network = network
+        self.value = self.notice = ""
+
+    def update(self, digests: Sequence[Digest], expected: Sequence[str]) -> None:
+        """Asks the server, unless the network is closed. ``digests`` are those of all networks of the test."""
+        from peerster import PeersterError
+        from peerster.v1alpha import network_pb2 as pb
+
+        if self.network._closed:
+            return
+        request = pb.GetFailureReportRequest(
+            network=self.network.name,
+            format=pb.FAILURE_REPORT_FORMAT_DIGEST_ONLY,
+            expected_digest=dict(zip(digests, expected, strict=False)).get(self, ""),
+        )
+        try:
+            response = self.network._call(self.network.rpc.GetFailureReport, request, _TIMEOUT_SECONDS)
+            self.value, self.notice = response.digest, response.replay_notice
+        except PeersterError as error:
+            self.value, self.notice = "", f"cannot check the replay: {error}" if request.expected_digest else ""
+
+
+def check_replay(digests: Sequence[Digest], expected: Sequence[str]) -> str:
+    """Updates the digests at the end of a test. Returns a notice if the run differs from the expected run."""
+    for digest in digests:
+        digest.update(digests, expected)
+    notice = next((digest.notice for digest in digests if digest.notice), "")
+    if not notice and digests and expected and len(digests) != len(expected):
+        return f"this run differs from the original run: the number of networks is {len(digests)}, not {len(expected)}"
+    return notice
