@@ -7,9 +7,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"iter"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -29,6 +31,9 @@ type Application struct {
 	listeners []listener
 	remaining []listener // the listeners that have yet to receive the current event
 	remove    func()     // removes the instance from its Instances
+	isStopped atomic.Bool
+
+	acceptedSends map[sendKind]*pb.SendMessageResponse // responses to earlier best-effort sends; guarded by loop.mutex
 }
 
 type listener struct {
@@ -51,6 +56,18 @@ func (a *Application) Time() time.Time {
 // Random returns a generator that is seeded from the network's seed, the node's name and the number of times that the
 // application has started on the node. On a standalone node, the seed is random.
 func (a *Application) Random() *rand.Rand { return a.random }
+
+// Logger returns the application's logger. In a network, the lines of all levels go to the trace with the node and the
+// network time, and never affect the run. On a standalone node, Logger returns [slog.Default]. For a library that needs a
+// [log.Logger], use [slog.NewLogLogger].
+//
+//	app.Logger().Info("became leader", "term", term)
+func (a *Application) Logger() *slog.Logger {
+	if a.loop.network == nil {
+		return slog.Default()
+	}
+	return slog.New(traceHandler{app: a})
+}
 
 // OnMessage adds a handler for every entry of the node's log, from the beginning and including the node's own messages.
 // [WithTopic] restricts the handler to the given topics. [MessageGap] and [MessageTruncated] entries are always delivered.
@@ -188,6 +205,7 @@ func (i *Instances[T]) create(ctx context.Context, taskID uint32, started *npb.A
 	l, name := i.loop, started.Node
 	random := rand.New(rand.NewChaCha8(sha256.Sum256([]byte(started.RandomSeed))))
 	app := &Application{loop: l, node: l.source.node(name), random: random, taskID: taskID, started: started}
+	app.acceptedSends = map[sendKind]*pb.SendMessageResponse{}
 	app.remove = func() { delete(i.running, name) }
 	l.apps[taskID], l.starting[taskID] = app, true
 	return l.invoke(ctx, taskID, describeHandler("start function", i.start, name), func(ctx context.Context) error {

@@ -3,6 +3,7 @@
 package peerster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -38,17 +39,21 @@ type EventLoop struct {
 	seedNote  string    // suffix for error messages
 	startTime time.Time // date at which virtual time starts, or zero in real time
 
-	factories     []func(context.Context, uint32, *npb.ApplicationStarted) error
-	apps          map[uint32]*Application // by task ID
-	suspended     map[uint32]*invocation  // by task ID
-	timers        sync.Map                // timer ID to *Timer
-	batch         []*npb.LoopEvent
-	consumedCount uint32
-	starting      map[uint32]bool // tasks whose start function has not succeeded yet
+	factories []func(context.Context, uint32, *npb.ApplicationStarted) error
+	apps      map[uint32]*Application // by task ID
+	suspended map[uint32]*invocation  // by task ID
+	timers    sync.Map                // timer ID to *Timer
+	batch     []*npb.LoopEvent
+	starting  map[uint32]bool // tasks whose start function has not succeeded yet
 
 	isRunning, isClosed, isBatchStale, wasClockRead atomic.Bool
 
+	streamMutex sync.Mutex // held from a request until its response
+
 	mutex           sync.Mutex // guards the following fields
+	consumedCount   uint32
+	outputs         []*npb.HandlerOutput
+	fullRequests    []*loopRequest // earlier outputs, which fill whole requests
 	timerCount      uint32
 	newTimers       []*npb.LoopTimer
 	canceledTimers  []uint32
@@ -101,6 +106,7 @@ func NewEventLoop[T *Network | *Node](ctx context.Context, target T, options ...
 
 // Close ends the loop and its waiting handlers. The nodes keep running. It is safe to call Close more than once.
 func (l *EventLoop) Close() {
+	_ = l.flush(context.Background()) // The network may be gone, and the loop with it.
 	if l.isClosed.Swap(true) {
 		return
 	}
@@ -169,6 +175,7 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 		return false, invalidState("the event loop is already running: in a handler, use CallLater instead of waiting")
 	}
 	defer l.isRunning.Store(false)
+	defer func() { err = cmp.Or(err, l.flush(ctx)) }() // Also runs after t.Fatal.
 	hasEnded, err := l.requestBatch(ctx, &npb.NextEvents{})
 	wait := &npb.NextEvents{Wait: true, HasCondition: condition != nil}
 	if duration != never {
@@ -190,7 +197,9 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 		case l.isBatchStale.Load() || l.isClosed.Load():
 			_, err = l.requestBatch(ctx, &npb.NextEvents{})
 		case len(l.batch) > 0:
-			err = l.dispatch(ctx, l.batch[0])
+			if err = l.dispatch(ctx, l.batch[0]); err == nil && l.startTime.IsZero() && l.hasOutputs() {
+				err = l.flush(ctx) // Real time passes during the next handler.
+			}
 		default:
 			hasEnded, err = l.requestBatch(ctx, wait)
 		}
@@ -212,7 +221,9 @@ func (l *EventLoop) dispatch(ctx context.Context, event *npb.LoopEvent) error {
 	hasListener := app != nil && len(app.remaining) > 0 && !app.remaining[0].ignores(event)
 	if !hasListener || len(app.remaining) == 1 {
 		l.batch = l.batch[1:]
+		l.mutex.Lock()
 		l.consumedCount++
+		l.mutex.Unlock()
 	}
 	switch value, hasTimer := l.timers.Load(event.GetTimerId()); {
 	case hasListener:
@@ -236,6 +247,9 @@ func (l *EventLoop) dispatch(ctx context.Context, event *npb.LoopEvent) error {
 	case event.GetStarted() != nil:
 		return l.factories[event.GetStarted().FactoryId](ctx, taskID, event.GetStarted())
 	case event.GetStopped():
+		if app != nil {
+			app.isStopped.Store(true) // The deferred functions of a killed handler log nothing.
+		}
 		defer l.discard(taskID)
 		return l.abort(ctx, taskID)
 	}
@@ -247,6 +261,7 @@ func (l *EventLoop) discard(taskID uint32) {
 	if app := l.apps[taskID]; app != nil {
 		delete(l.apps, taskID)
 		delete(l.starting, taskID)
+		app.isStopped.Store(true)
 		app.remove()
 	}
 	for _, value := range l.timers.Range {
@@ -266,6 +281,13 @@ func (l *EventLoop) exchange(ctx context.Context, request *loopRequest) (*loopRe
 	if l.isClosed.Load() {
 		return nil, &Error{Code: codes.Canceled, Reason: ReasonClientClosed, Message: "the event loop is closed"}
 	}
+	l.streamMutex.Lock()
+	defer l.streamMutex.Unlock()
+	return l.sendChanges(ctx, request)
+}
+
+// sendChanges implements exchange. The caller must hold l.streamMutex.
+func (l *EventLoop) sendChanges(ctx context.Context, request *loopRequest) (*loopResponse, error) {
 	l.mutex.Lock()
 	if request.GetNext().GetWait() {
 		ctx, l.wake = context.WithCancel(ctx)
@@ -273,7 +295,18 @@ func (l *EventLoop) exchange(ctx context.Context, request *loopRequest) (*loopRe
 	}
 	request.ConsumedEventCount, request.NewTimers, request.CanceledTimerIds = l.consumedCount, l.newTimers, l.canceledTimers
 	l.consumedCount, l.newTimers, l.canceledTimers = 0, nil, nil
+	fullRequests := l.fullRequests
+	request.Outputs, l.outputs, l.fullRequests = l.outputs, nil, nil
 	l.mutex.Unlock()
+	for _, full := range fullRequests {
+		if _, err := l.send(ctx, full); err != nil {
+			return nil, err
+		}
+	}
+	return l.send(ctx, request)
+}
+
+func (l *EventLoop) send(ctx context.Context, request *loopRequest) (*loopResponse, error) {
 	response, err := l.source.exchange(ctx, request)
 	if err != nil {
 		return nil, wrap(err)

@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"net/url"
 	"reflect"
 	"runtime"
 	"runtime/debug"
@@ -46,6 +47,7 @@ var (
 // invocation is one run of a handler.
 type invocation struct {
 	loop         *EventLoop
+	app          *Application // nil for a timer of the loop
 	taskID       uint32
 	description  string
 	cancel       context.CancelFunc
@@ -91,7 +93,7 @@ func isDone(signal <-chan struct{}) bool {
 func (l *EventLoop) invoke(ctx context.Context, taskID uint32, description string, run func(context.Context) error) error {
 	handlerCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // A suspended handler can outlive the run.
 	h := &invocation{
-		loop: l, taskID: taskID, description: description, cancel: cancel, err: errExited,
+		loop: l, app: l.apps[taskID], taskID: taskID, description: description, cancel: cancel, err: errExited,
 		calls: make(chan *npb.HandlerCall), reply: make(chan *npb.CallResult, 1), killed: make(chan struct{}), done: make(chan struct{}),
 	}
 	go func() {
@@ -243,11 +245,24 @@ func (t *tunnel) Header() (metadata.MD, error) { return nil, nil }
 func (t *tunnel) Trailer() metadata.MD         { return nil }
 func (t *tunnel) CloseSend() error             { return nil }
 
+// node returns the percent-encoded name of the node that the call addresses, if any.
+func (t *tunnel) node() string {
+	target, _ := metadata.FromOutgoingContext(t.ctx)
+	return cmp.Or(target.Get("peerster-node")...)
+}
+
+// call performs a unary call.
+func (t *tunnel) call(request, response any) error {
+	if err := t.SendMsg(request); err != nil {
+		return err
+	}
+	return t.RecvMsg(response)
+}
+
 // SendMsg performs the whole call.
 func (t *tunnel) SendMsg(request any) (err error) {
 	h := t.handler
-	target, _ := metadata.FromOutgoingContext(t.ctx)
-	call := &npb.HandlerCall{TaskId: h.taskID, Method: t.method, Node: cmp.Or(target.Get("peerster-node")...), Handler: h.description}
+	call := &npb.HandlerCall{TaskId: h.taskID, Method: t.method, Node: t.node(), Handler: h.description}
 	if deadline, ok := t.ctx.Deadline(); ok && h.loop.startTime.IsZero() { // Real time must not affect an emulated run.
 		call.Timeout = durationpb.New(max(0, time.Until(deadline)))
 	}
@@ -285,10 +300,15 @@ func (t *tunnel) RecvMsg(response any) error {
 // routeCall is an interceptor that tunnels the calls of handlers, and reports the effects of other calls to the loops.
 func routeCall(ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	if t := openTunnel(ctx, connection, method); t != nil {
-		if err := t.SendMsg(request); err != nil {
-			return err
+		send, isSend := request.(*pb.SendMessageRequest)
+		app := t.handler.app
+		if isSend && app != nil && !app.loop.startTime.IsZero() && isPlainBestEffort(send) && t.node() == url.PathEscape(app.Name()) {
+			return t.sendBestEffort(app, send, response.(*pb.SendMessageResponse))
 		}
-		return t.RecvMsg(response)
+		return t.call(request, response)
+	}
+	if err := flushLoops(ctx, connection); err != nil {
+		return err
 	}
 	var trailer metadata.MD
 	defer func() { reportState(trailer) }()
@@ -300,6 +320,9 @@ func routeStream(ctx context.Context, description *grpc.StreamDesc, connection *
 	isFinite := method == pb.NodeService_DownloadFile_FullMethodName || method == pb.NodeService_SearchFiles_FullMethodName
 	if t := openTunnel(ctx, connection, method); t != nil && isFinite {
 		return t, nil
+	}
+	if err := flushLoops(ctx, connection); err != nil {
+		return nil, err
 	}
 	stream, err := open(ctx, description, connection, method, options...)
 	return reportingStream{stream}, err

@@ -155,6 +155,8 @@ func (in *interpreter) act(ctx context.Context, words [4]string, app *peerster.A
 		log("instances=" + strings.Join(slices.Sorted(maps.Keys(maps.Collect(in.instances.All()))), ","))
 	case "send":
 		_, err = app.Node().Send(ctx, argument)
+	case "bestEffort":
+		_, err = app.Node().Send(ctx, words[2], peerster.WithDestination(argument), peerster.WithBestEffort())
 	case "sendFrom":
 		_, err = in.network.Node(argument).Send(ctx, words[2], peerster.WithTopic(words[3]))
 	case "readFrom":

@@ -80,6 +80,7 @@ class Interpreter {
       time: async (label) => log(`${label} ${Math.round((await (app ?? loop).time()) - this.startTime)}`),
       instances: () => log(`instances=${[...this.instances.keys()].sort().join()}`),
       send: (text) => app?.node.send(text),
+      bestEffort: (destination, text) => app?.node.send(text, { destination, bestEffort: true }),
       sendFrom: (node, text, topic) => network.node(node).send(text, { topic }),
       readFrom: (node) => network.node(node).messages().next(),
       replicate: (text, ms) =>

@@ -100,6 +100,8 @@ class Interpreter:
                 self.trace.append(f"{name} instances={','.join(sorted(self.instances))}")
             case ["send", text]:
                 yield app.node.send(text)
+            case ["bestEffort", node, text]:
+                yield app.node.send(text, destination=node, best_effort=True)
             case ["sendFrom", node, text, *topic]:
                 yield self.network[node].send(text, topic="".join(topic))
             case ["readFrom", node]:

@@ -1,14 +1,23 @@
 // An event loop that runs a user's application on the nodes of a network, or on a standalone node. The source decides
 // the order of all events and timers, and the loop only runs their handlers (docs/design/event-loop.md).
+//
+// Invariant: the server has all outputs of handlers and all consumed events before a run ends, and before a handler or a
+// condition makes a call outside the loop's stream.
 
 import { createHash, randomUUID } from 'node:crypto';
 import { Status } from 'nice-grpc-common';
-import { MessageKind, type NodeMessage } from '../../../src/gen/peerster/v1/node.js';
+import {
+  MessageKind,
+  type NodeMessage,
+  type SendMessageRequest,
+  type SendMessageResponse,
+} from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
 import { invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { isStartOrStop, loopClosedError, NetworkSource, NodeSource } from './event-sources.js';
-import { fromCallError, handlerContext, Invocation, stateListeners } from './handler-calls.js';
+import { fromCallError, handlerContext, Invocation, runningLoops, stateListeners } from './handler-calls.js';
+import { createConsole, toBestEffortSend, UnsentChanges } from './handler-outputs.js';
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
 import type { Node } from './node.js';
@@ -33,6 +42,11 @@ export interface Application {
   readonly node: Node;
   /** The name of the node. */
   readonly name: string;
+  /**
+   * The application's logger. In a network, its lines go to the trace with the node and the network time, and never
+   * affect the run. On a standalone node, this is the global `console`.
+   */
+  readonly console: Console;
   /** Returns the Unix time in milliseconds: the machine's clock, or on the emulator, a fixed date plus virtual time. */
   time(): number;
   /** Returns a number in [0, 1). The sequence depends on the network's seed, the node and its number of starts. */
@@ -67,6 +81,8 @@ interface Task extends Factory {
   readonly subscriptions: Subscription[];
   /** The handlers that have yet to receive the current event. */
   remaining: Subscription[];
+  /** The responses to earlier best-effort sends, by kind of payload and destination. */
+  readonly acceptedSends: Map<string, SendMessageResponse>;
 }
 
 /**
@@ -100,8 +116,9 @@ export class EventLoop implements AsyncDisposable {
   private readonly invocations = new Map<number, Invocation>();
   private readonly timers = new Map<number, api.LoopTimer & { readonly callback: Handler }>();
   private lastTimerId = 0;
-  /** The changes since the previous request. */
-  private unsent = api.RunEventLoopRequest.fromPartial({});
+  private readonly unsent = new UnsentChanges();
+  private isExchanging = false;
+  private flushing: Promise<void> | undefined;
   private batch = { events: [] as api.LoopEvent[], nodeChangeCount: 0, isStale: false };
   private opening: Promise<void> | undefined;
   private networkId: string | undefined;
@@ -196,6 +213,7 @@ export class EventLoop implements AsyncDisposable {
 
   /** Ends all applications and timers. A run in progress fails with `CLIENT_CLOSED`. The nodes keep running. */
   async close(): Promise<void> {
+    if (this.hasUnsentEvents) await this.flush().catch(() => {}); // The network may be gone, and the loop with it.
     await (this.closing ??= this.source.close());
   }
 
@@ -211,21 +229,35 @@ export class EventLoop implements AsyncDisposable {
       throw invalidStateError('the event loop is already running: in a handler, use callLater instead of waiting');
     this.state = 'running';
     signal?.addEventListener('abort', this.wake);
+    const entry = { networks: this.network?.rpc, flush: () => this.flush() };
+    runningLoops.add(entry);
     try {
-      await this.exchange(REFRESH);
-      const deadline = Number.isFinite(ms) ? toDuration(this.clock.time + ms) : undefined;
-      let hasEnded = false;
-      for (;;) {
-        const isCurrent = !this.batch.isStale && this.starting.size === 0 && !isStartOrStop(this.batch.events[0]);
-        this.clock.wasRead = false;
-        if ((hasEnded || isCurrent) && (await condition?.())) return true;
-        if (hasEnded) return false;
-        signal?.throwIfAborted();
-        hasEnded = await this.step({ deadline, hasCondition: condition !== undefined });
-      }
+      const isMet = await this.runHandlers(ms, condition, signal);
+      await this.flush();
+      return isMet;
+    } catch (error) {
+      await this.flush().catch(() => {}); // The first error is more useful.
+      throw error;
     } finally {
+      runningLoops.delete(entry);
       signal?.removeEventListener('abort', this.wake);
       this.state = 'idle';
+    }
+  }
+
+  private async runHandlers(ms: number, condition?: Handler, signal?: AbortSignal): Promise<boolean> {
+    await this.exchange(REFRESH);
+    const deadline = Number.isFinite(ms) ? toDuration(this.clock.time + ms) : undefined;
+    let hasEnded = false;
+    for (;;) {
+      const isCurrent = !this.batch.isStale && this.starting.size === 0 && !isStartOrStop(this.batch.events[0]);
+      this.clock.wasRead = false;
+      if ((hasEnded || isCurrent) && (await condition?.())) return true;
+      if (hasEnded) return false;
+      signal?.throwIfAborted();
+      hasEnded = await this.step({ deadline, hasCondition: condition !== undefined });
+      // Real time passes during the next handler.
+      if (this.virtualStart === undefined && this.unsent.hasOutputs) await this.flush();
     }
   }
 
@@ -272,14 +304,22 @@ export class EventLoop implements AsyncDisposable {
 
   private consume(): void {
     this.batch.events.shift();
-    this.unsent.consumedEventCount++;
+    this.unsent.current.consumedEventCount++;
   }
 
   private startTask(id: number, { node: name, factoryId, ...started }: api.ApplicationStarted): Promise<void> {
-    const task: Task = { ...(this.factories[factoryId] as Factory), id, name, subscriptions: [], remaining: [] };
+    const factory = this.factories[factoryId] as Factory;
+    const task: Task = { ...factory, id, name, subscriptions: [], remaining: [], acceptedSends: new Map() };
+    const log = (value: api.LogLine): void => {
+      if (this.tasks.has(id) && this.closing === undefined) this.unsent.addOutput(id, { $case: 'log', value });
+    };
+    let appConsole = this.network === undefined ? console : undefined;
     const app: Application = {
       node: this.target instanceof Network ? this.target.node(name) : this.target,
       name,
+      get console() {
+        return (appConsole ??= createConsole(log));
+      },
       time: () => this.unixTime() + Number(started.clockOffsetMicros) / 1_000,
       random: createRandom(started.randomSeed || randomUUID()),
       onMessage: (handler, { topic } = {}) => void task.subscriptions.push({ role: 'message handler', handler, topic }),
@@ -308,13 +348,42 @@ export class EventLoop implements AsyncDisposable {
   }
 
   private invoke(taskId: number, description: string, handler: Handler): Promise<void> {
-    const invocation = new Invocation(description);
+    const invocation: Invocation = new Invocation(description, (node, request, call) => {
+      const task = this.tasks.get(taskId);
+      return task?.name === node && this.virtualStart !== undefined
+        ? this.send(task, invocation, request, call)
+        : call();
+    });
     this.invocations.set(taskId, invocation);
     // Code that outlives its handler, for example by awaiting a timer, becomes part of the handler that wakes it.
     const current = () => (invocation.hasEnded ? this.invocations.get(taskId) : invocation);
     const find = (networks: object) => (networks === this.network?.rpc ? current() : undefined);
     void handlerContext.run(find, () => invocation.start(handler));
     return this.serve(taskId, undefined);
+  }
+
+  /**
+   * Turns a best-effort send into an output if the send cannot fail. Only the node can tell whether it accepts a
+   * destination and a kind of payload, so the first such send is a call.
+   */
+  private async send(
+    task: Task,
+    invocation: Invocation,
+    request: SendMessageRequest,
+    call: () => Promise<SendMessageResponse>,
+  ): Promise<SendMessageResponse> {
+    const value = toBestEffortSend(request);
+    if (value === undefined) return call();
+    const kind = `${value.payload?.$case} ${value.destination}`;
+    let response = task.acceptedSends.get(kind);
+    const isReady = this.invocations.get(task.id) === invocation && !invocation.isCalling && this.closing === undefined;
+    if (response !== undefined && isReady && this.unsent.fullRequests.length === 0)
+      this.unsent.addOutput(task.id, { $case: 'send', value });
+    else {
+      response = { ...(await call()), resumeToken: '' }; // The log position would be outdated for later sends.
+      task.acceptedSends.set(kind, response);
+    }
+    return { ...response };
   }
 
   /** Serves the calls of a handler until the handler ends or the server suspends it. */
@@ -353,14 +422,14 @@ export class EventLoop implements AsyncDisposable {
     const timer = { id, taskId: task?.id ?? 0, dueTime, interval, handler: describe('timer', callback, task) };
     if (task === undefined || this.tasks.has(task.id)) {
       this.timers.set(id, { ...timer, callback });
-      this.unsent.newTimers.push(timer);
+      this.unsent.current.newTimers.push(timer);
       this.wake();
     }
     return { cancel: () => this.cancel(id) };
   }
 
   private cancel(id: number): void {
-    if (this.timers.delete(id)) this.unsent.canceledTimerIds.push(id);
+    if (this.timers.delete(id)) this.unsent.current.canceledTimerIds.push(id);
   }
 
   private readonly wake = (): void => {
@@ -377,15 +446,45 @@ export class EventLoop implements AsyncDisposable {
     this.observe(state);
     stateListeners.add(new WeakRef(this.observe));
     // Timers that were created before the clock was known count from time 0.
-    for (const timer of this.unsent.newTimers) timer.dueTime = toDuration(this.now + fromDuration(timer.dueTime));
+    for (const timer of this.unsent.current.newTimers)
+      timer.dueTime = toDuration(this.now + fromDuration(timer.dueTime));
+  }
+
+  /** Consumed events count too, so that the trace is the same with and without log lines. */
+  private get hasUnsentEvents(): boolean {
+    return this.network !== undefined && (this.unsent.hasOutputs || this.unsent.current.consumedEventCount > 0);
+  }
+
+  /** Sends the outputs, unless a request with an action is in progress, which has already taken them. */
+  private async flush(): Promise<void> {
+    while (this.flushing !== undefined) await this.flushing;
+    if (this.isExchanging || this.closing !== undefined || !this.hasUnsentEvents) return;
+    const sent = this.sendChanges(undefined);
+    const end = (): void => void (this.flushing = undefined);
+    this.flushing = sent.then(end, end);
+    await sent;
   }
 
   /** Sends an action together with everything that has happened since the previous request. */
   private async exchange(action: api.RunEventLoopRequest['action']): Promise<api.RunEventLoopResponse> {
     if (this.networkId === undefined && this.closing === undefined) await (this.opening ??= this.open());
+    while (this.flushing !== undefined) await this.flushing;
     if (this.closing !== undefined) throw loopClosedError();
-    const request = { ...this.unsent, action };
-    this.unsent = api.RunEventLoopRequest.fromPartial({});
+    this.isExchanging = true;
+    try {
+      return await this.sendChanges(action);
+    } finally {
+      this.isExchanging = false;
+    }
+  }
+
+  private async sendChanges(action: api.RunEventLoopRequest['action']): Promise<api.RunEventLoopResponse> {
+    const { fullRequests } = this.unsent;
+    for (let full = fullRequests.shift(); full !== undefined; full = fullRequests.shift()) await this.request(full);
+    return this.request(this.unsent.take(action));
+  }
+
+  private async request(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
     const { state, batch, outcome } = await this.source.exchange(request);
     if (batch !== undefined) this.batch = { ...batch, nodeChangeCount: state?.nodeChangeCount ?? 0, isStale: false };
     this.observe(state);

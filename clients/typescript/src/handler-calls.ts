@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ClientError, Metadata } from 'nice-grpc-common';
+import type { SendMessageRequest, SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
 import {
   type CallError,
   type CallResult,
@@ -12,11 +13,19 @@ import { fromGrpcError, type PeersterError } from './errors.js';
 
 type Call = Pick<HandlerCall, 'method' | 'node' | 'request'>;
 type Reply = { readonly responses: readonly Uint8Array[]; readonly error: PeersterError | undefined };
+/** Performs a SendMessage call of a handler to the named node. `call` makes the call over the loop's stream. */
+type Send = (
+  node: string,
+  request: SendMessageRequest,
+  call: () => Promise<SendMessageResponse>,
+) => Promise<SendMessageResponse>;
 
 /** In a handler, holds a function that returns the invocation to which the calls of a NetworkService client belong. */
 export const handlerContext = new AsyncLocalStorage<(networks: object) => Invocation | undefined>();
 /** The open event loops, which read from trailers whether another call has moved a clock or changed a node. */
 export const stateListeners = new Set<WeakRef<(state: NetworkState) => void>>();
+/** The running event loops. A call outside their streams first sends the outputs of the loops on its connection. */
+export const runningLoops = new Set<{ readonly networks: object | undefined; flush(): Promise<void> }>();
 
 export function reportState(trailer: Metadata): void {
   const state = trailer.get('peerster-network-state-bin');
@@ -33,7 +42,15 @@ export class Invocation {
   private outcome: PromiseSettledResult<unknown> | undefined;
   private wake = (): void => {};
 
-  constructor(readonly description: string) {}
+  constructor(
+    readonly description: string,
+    readonly send: Send,
+  ) {}
+
+  /** Whether the handler has a call in progress, which a later send must not overtake. */
+  get isCalling(): boolean {
+    return this.calls.length > 0;
+  }
 
   async start(handler: () => unknown): Promise<void> {
     [this.outcome] = await Promise.allSettled([Promise.resolve().then(() => handler())]);

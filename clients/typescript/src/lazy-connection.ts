@@ -2,12 +2,18 @@
 // connection also tracks its calls and cancels them when it is closed.
 
 import { type CallOptions, type Metadata, Status } from 'nice-grpc-common';
-import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
+import {
+  NodeServiceDefinition,
+  SendMessageRequest,
+  type SendMessageResponse,
+} from '../../../src/gen/peerster/v1/node.js';
 import { NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { CLIENT_CLOSED, explainTimeout, PeersterError, requireRealNextTick } from './errors.js';
-import { handlerContext, type Invocation, reportState } from './handler-calls.js';
+import { handlerContext, type Invocation, reportState, runningLoops } from './handler-calls.js';
+
+const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
 /**
  * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
@@ -27,16 +33,17 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
   const open = once(connect);
   const calls = new ActiveCalls();
   const findHandler = () => handlerContext.getStore()?.(networks);
+  const findLoops = () => [...runningLoops].filter((loop) => loop.networks === networks);
   const networks: ServerConnection['networks'] = createLazyClient(
     NetworkServiceDefinition,
-    { calls, findHandler },
+    { calls, findHandler, findLoops },
     async () => (await open()).networks,
   );
   return {
     address,
     networks,
     node: (target) =>
-      createLazyClient(NodeServiceDefinition, { calls, findHandler, node: target.node }, async () =>
+      createLazyClient(NodeServiceDefinition, { calls, findHandler, findLoops, node: target.node }, async () =>
         (await open()).node(target),
       ),
     close: async () => {
@@ -63,6 +70,8 @@ interface Route {
   readonly calls: ActiveCalls;
   /** Returns the event loop handler on whose behalf the current call is made, if any. */
   readonly findHandler: () => Invocation | undefined;
+  /** Returns the running event loops of the connection. */
+  readonly findLoops: () => readonly { flush(): Promise<void> }[];
   readonly node?: string | undefined;
 }
 type Method = (request: unknown, options?: CallOptions) => unknown;
@@ -70,7 +79,7 @@ type Method = (request: unknown, options?: CallOptions) => unknown;
 /** Returns a client that calls `create` on first use and forwards every call to the result. */
 function createLazyClient<Client extends object>(
   { fullName, methods }: ServiceDefinition,
-  { calls, findHandler, node = '' }: Route,
+  { calls, findHandler, findLoops, node = '' }: Route,
   create: () => Promise<Client>,
 ): Client {
   const client = once(create);
@@ -90,6 +99,7 @@ function createLazyClient<Client extends object>(
     }
     const callDirectly = (request: unknown, options: CallOptions = {}) =>
       calls.track(options, async function* start(trackedOptions) {
+        for (const loop of findLoops()) await loop.flush();
         const method = ((await client()) as Readonly<Record<string, Method>>)[key] as Method;
         return responseStream
           ? yield* method(request, trackedOptions) as AsyncIterable<unknown>
@@ -102,6 +112,12 @@ function createLazyClient<Client extends object>(
         throw explainTimeout(error, path, options?.signal);
       }
     };
+    const send: Method = (request, options) => {
+      const call = () => unary(request, options) as Promise<SendMessageResponse>;
+      const handler = options?.signal?.aborted ? undefined : findHandler();
+      return handler?.send(node, SendMessageRequest.fromPartial(request as SendMessageRequest), call) ?? call();
+    };
+    if (path === SEND_MESSAGE_PATH) return [key, send];
     return [key, responseStream ? (endsByItself ? stream : callDirectly) : unary];
   });
   return Object.fromEntries(lazyMethods) as Client;

@@ -17,6 +17,7 @@ from peerster.aio._grpc import (
     ResponseStream,
     Result,
     StreamReader,
+    call_if_sync,
     call_with_deadline,
     call_without_deadline,
     resolve,
@@ -36,9 +37,20 @@ CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
 _STATE_TRAILER_KEY = "peerster-network-state-bin"
 
-current_handler: ContextVar[Callable[[object, Any, Metadata, float | None], TunneledCall | None] | None]
-current_handler = ContextVar("current_handler", default=None)
-"""Starts a call on behalf of the running handler, or returns None if the call does not address the handler's network."""
+
+class Handler(Protocol):
+    """A running handler of an event loop. Its methods return None if the call does not address the loop's network."""
+
+    async def call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
+        """Makes a unary call, and returns its response."""
+
+    def tunnel(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> TunneledCall | None:
+        """Prepares a call over the loop's stream."""
+
+
+current_handler: ContextVar[Handler | None] = ContextVar("current_handler", default=None)
+current_flush: ContextVar[Callable[[], Result[None]] | None] = ContextVar("current_flush", default=None)
+"""During a run of an event loop, sends what its handlers have done, so that a call outside its stream comes later."""
 state_listeners: set[WeakMethod[Callable[[NetworkState], None]]] = set()
 """The open event loops, which must learn when another call has moved a clock or changed a node."""
 
@@ -79,8 +91,9 @@ async def call(
     """Makes a unary call. ``timeout`` is in seconds."""
     timeout_message = describe_timeout(type(request).__name__.removesuffix("Request"), timeout)
     with translate_errors(timeout_message):
-        if (handler := current_handler.get()) and (tunneled := handler(method, request, metadata, timeout)):
-            return cast(Out, await tunneled.next(None))
+        if (handler := current_handler.get()) and (reply := await handler.call(method, request, metadata, timeout)):
+            return cast(Out, reply)
+        await _flush_loop()
         invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
         try:
             response, trailers = await invoke(method, request, metadata, timeout)
@@ -91,6 +104,11 @@ async def call(
             raise
         _report_state(trailers)
         return response
+
+
+async def _flush_loop() -> None:
+    if flush := current_flush.get():
+        await resolve(flush())
 
 
 def _report_state(trailers: Any) -> None:
@@ -128,6 +146,7 @@ async def pages(
 
 async def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
     """Makes a client-streaming call without a timeout."""
+    await _flush_loop()
     with translate_errors():
         return await unary_result(method(requests, metadata=metadata))
 
@@ -146,8 +165,9 @@ class Stream(AsyncIterator[Out], Generic[Out]):
         cls, method: UnaryStreamMultiCallable[In, Out], request: In, metadata: Metadata, timeout: Seconds | None = None
     ) -> Stream[Out]:
         """Starts the call. ``timeout`` applies to each response."""
-        if (handler := current_handler.get()) and (tunneled := handler(method, request, metadata, None)):
+        if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
             return cls(tunneled, timeout)
+        call_if_sync(_flush_loop)
         with translate_errors():
             return cls(method(request, metadata=metadata), timeout)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeVar
 
@@ -17,11 +18,16 @@ class Fiber(Generic[Request, Reply]):
         self._requests: asyncio.Queue[tuple[Request, asyncio.Future[Any]] | None] = asyncio.Queue()
         self._reply: asyncio.Future[Any] | None = None
         self._has_ended = self._is_aborted = False
+        self._thread_id = threading.get_ident()
         self._task = asyncio.ensure_future(function())
         self._task.add_done_callback(self._end)
 
     def can_ask(self) -> bool:
         return self._is_aborted or not self._has_ended
+
+    def is_current(self) -> bool:
+        """Returns whether the caller, which has the function's context, is part of the live function."""
+        return threading.get_ident() == self._thread_id and not self._is_aborted and not self._has_ended
 
     async def ask(self, request: Request) -> Reply:
         """Suspends the function until the scheduler replies."""

@@ -31,6 +31,7 @@ from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 _MAX_CLOCK_OFFSET_SECONDS = 60
 
 Channel = grpc.aio.Channel
+Lock = asyncio.Lock
 sleep = asyncio.sleep
 run_blocking = asyncio.to_thread
 

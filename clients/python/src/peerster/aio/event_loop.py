@@ -2,6 +2,9 @@
 
 The source decides the order of all events and timers, and the loop only runs their handlers (docs/design/event-loop.md).
 Internally, times are integer nanoseconds of network time.
+
+The outputs of handlers, which are best-effort sends and log lines, travel with the next request. Invariant: the server
+has all outputs and consumed events before a run ends, and before the run makes a call outside the loop's stream.
 """
 
 from __future__ import annotations
@@ -10,10 +13,11 @@ import itertools
 import time
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
+from logging import LogRecord
 from math import inf
 from random import Random
 from types import MappingProxyType, TracebackType
@@ -25,12 +29,13 @@ from google.protobuf.message_factory import GetMessageClass
 
 from peerster import _requests as to
 from peerster._clock import monotonic_ns
+from peerster._log_capture import capture_logs, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
-from peerster.aio._channel import Metadata, TunneledCall, current_handler, state_listeners
+from peerster.aio._channel import Metadata, TunneledCall, current_flush, current_handler, state_listeners
 from peerster.aio._event_sources import SECOND_NS, NetworkSource, NodeSource
 from peerster.aio._fiber import Fiber
-from peerster.aio._grpc import Result, call_if_sync, resolve
+from peerster.aio._grpc import Lock, Result, call_if_sync, resolve
 from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, to_rpc_error, translate_errors
@@ -41,6 +46,9 @@ from peerster.v1alpha import network_pb2 as pb
 Instance = TypeVar("Instance")
 
 _MODELS: dict[str, type] = {"message": Message, "member_snapshot": MemberSnapshot, "member_change": MemberChange}
+_MAX_PAYLOAD_BYTES = 8_192
+_MAX_OUTPUTS_PER_REQUEST = 256
+"""Keeps a request with the largest outputs below gRPC's limit of 4 MiB."""
 
 
 class Timer:
@@ -68,6 +76,10 @@ class Application:
     The handlers of one instance never overlap. While the node is paused, they wait. When the node stops, the loop
     discards the instance with its handlers and timers, and a handler that is waiting for a call does not continue.
 
+    In a network, the ``logging`` records that a handler creates also appear in the trace, with the node and the network
+    time. The logger's level applies as usual, so enable INFO lines with ``logger.setLevel(logging.INFO)`` or with
+    pytest's ``--log-level=INFO``.
+
     Attributes:
         node: Client of the node, for example for ``app.node.send("hello")``.
         name: Name of the node.
@@ -82,6 +94,8 @@ class Application:
         self._loop, self._task_id, self._started = loop, task_id, started
         self._subscriptions: dict[str, list[_Subscription]] = {}
         self._remaining: list[_Subscription] = []  # The handlers that have yet to receive the current event.
+        # The responses to earlier best-effort sends, by destination and kind of payload.
+        self._accepted_sends: dict[tuple[str, str | None], node_pb2.SendMessageResponse] = {}
 
     def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
@@ -145,16 +159,55 @@ class Application:
 class _Invocation:
     """One run of a handler. Its calls to the loop's network travel over the loop's stream."""
 
-    def __init__(self, methods: Mapping[object, Any], task_id: int, description: str, run: Callable[[], object]):
-        self.task_id, self.description, self._methods = task_id, description, methods
+    def __init__(self, loop: EventLoop, task_id: int, description: str, run: Callable[[], object]):
+        self.task_id, self.description, self._loop = task_id, description, loop
+        self._call_count = 0  # The calls in progress, which a later send must not overtake.
         self.fiber: Fiber[pb.HandlerCall, pb.CallResult] = Fiber(partial(self._main, run))
 
     async def _main(self, run: Callable[[], object]) -> None:
         current_handler.set(self)
+        log_sink.set(self._log if self._loop._methods else None)
         await resolve(run())
 
-    def __call__(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> TunneledCall | None:
-        if (method := self._methods.get(stub)) is None or not self.fiber.can_ask():
+    def _log(self, record: LogRecord) -> None:
+        if self.fiber.is_current():
+            self._loop._add_output(pb.HandlerOutput(task_id=self.task_id, log=to_log_line(record)))
+
+    async def call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
+        """Makes a unary call, or turns a best-effort send into an output if the send cannot fail.
+
+        Only the node can tell whether it accepts a destination and a kind of payload, so the first such send is a call.
+        """
+        loop, app = self._loop, self._loop._apps.get(self.task_id)
+        is_own_send = app is not None and stub is app.node.rpc.SendMessage and metadata is app.node._metadata
+        if app is None or not is_own_send or loop._virtual_start is None or not _is_plain_best_effort(request):
+            return await self._call(stub, request, metadata, timeout)
+        kind = request.WhichOneof("payload")
+        response = app._accepted_sends.get((request.destination, kind))
+        if response is None or self._call_count or loop._full_requests or not self.fiber.is_current():
+            if response := await self._call(stub, request, metadata, timeout):
+                response.ClearField("resume_token")  # The log position would be outdated for later sends.
+                app._accepted_sends[request.destination, kind] = response
+            return response
+        output = pb.HandlerOutput(task_id=self.task_id)
+        output.send.destination = request.destination
+        setattr(output.send, kind, getattr(request, kind))
+        loop._add_output(output)
+        return response
+
+    async def _call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
+        tunneled = self.tunnel(stub, request, metadata, timeout)
+        return await tunneled.next(None) if tunneled else None
+
+    async def _ask(self, call: pb.HandlerCall) -> pb.CallResult:
+        self._call_count += 1
+        try:
+            return await self.fiber.ask(call)
+        finally:
+            self._call_count -= 1
+
+    def tunnel(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> TunneledCall | None:
+        if (method := self._loop._methods.get(stub)) is None or not self.fiber.can_ask():
             return None
         call = pb.HandlerCall(
             task_id=self.task_id,
@@ -164,7 +217,7 @@ class _Invocation:
             timeout=None if timeout is None else to.duration(timeout),
             handler=self.description,
         )
-        return TunneledCall(partial(self.fiber.ask, call), GetMessageClass(method.output_type).FromString)
+        return TunneledCall(partial(self._ask, call), GetMessageClass(method.output_type).FromString)
 
 
 class EventLoop:
@@ -227,6 +280,9 @@ class EventLoop:
         self._canceled_timers: deque[int] = deque()
         self._batch: deque[pb.LoopEvent] = deque()
         self._consumed_count = 0
+        self._outputs: list[pb.HandlerOutput] = []
+        self._full_requests: deque[pb.RunEventLoopRequest] = deque()  # Earlier outputs, which fill whole requests.
+        self._stream_lock = Lock()
         self._network_id = self._seed_note = ""
         self._node_change_count = 0
         self._virtual_start: int | None = None
@@ -246,6 +302,9 @@ class EventLoop:
 
     async def close(self) -> None:
         """Ends the loop and its waiting handlers. Nodes keep running, and mappings from ``start`` keep their values."""
+        if not self._is_running or current_flush.get() == self._flush:
+            with suppress(PeersterError):  # The network may be gone, and the loop with it.
+                await self._flush()
         self._is_closed = True
         if self._source is not None:
             await self._source.close()
@@ -353,31 +412,48 @@ class EventLoop:
         if self._is_running:
             raise invalid_state("the event loop is already running: in a handler, use call_later instead of waiting")
         self._is_running = True
-        has_ended = False
+        outer_flush = current_flush.get()
+        current_flush.set(self._flush)
         try:
-            await self._exchange(next=pb.NextEvents())
-            wait = pb.NextEvents(wait=True, has_condition=condition is not None)
-            if duration is not None:
-                wait.deadline.FromNanoseconds(self._known_time + duration)
-            while True:
-                if condition is not None and (has_ended or self._are_instances_current()):
-                    self._was_clock_read = False
-                    if await resolve(condition()):
-                        return True
-                    wait.condition_read_clock = self._was_clock_read
-                if has_ended:
-                    return False
-                if self._is_batch_stale or self._is_closed:
-                    await self._exchange(next=pb.NextEvents())
-                elif self._batch:
-                    await self._dispatch(self._batch[0])
-                else:
-                    self._is_waiting = True
-                    has_ended = (await self._exchange(next=wait)).deadline_reached
-                    self._is_waiting = False
+            with capture_logs() if self._methods else nullcontext():
+                is_met = await self._run_handlers(condition, duration)
+            await self._flush()
+            return is_met
+        except GeneratorExit:  # An abandoned coroutine cannot wait.
+            raise
+        except BaseException:
+            with suppress(PeersterError):  # The first error is more useful.
+                await self._flush()
+            raise
         finally:
+            current_flush.set(outer_flush)
             self._wake()  # The server must stop the clock if the run was canceled.
             self._is_running = self._is_waiting = False
+
+    async def _run_handlers(self, condition: Callable[[], object] | None, duration: int | None) -> bool:
+        await self._exchange(next=pb.NextEvents())
+        wait = pb.NextEvents(wait=True, has_condition=condition is not None)
+        if duration is not None:
+            wait.deadline.FromNanoseconds(self._known_time + duration)
+        has_ended = False
+        while True:
+            if condition is not None and (has_ended or self._are_instances_current()):
+                self._was_clock_read = False
+                if await resolve(condition()):
+                    return True
+                wait.condition_read_clock = self._was_clock_read
+            if has_ended:
+                return False
+            if self._is_batch_stale or self._is_closed:
+                await self._exchange(next=pb.NextEvents())
+            elif self._batch:
+                await self._dispatch(self._batch[0])
+                if self._outputs and self._virtual_start is None:  # Real time passes during the next handler.
+                    await self._flush()
+            else:
+                self._is_waiting = True
+                has_ended = (await self._exchange(next=wait)).deadline_reached
+                self._is_waiting = False
 
     def _are_instances_current(self) -> bool:
         kind = self._batch[0].WhichOneof("payload") if self._batch else None
@@ -440,7 +516,7 @@ class EventLoop:
                 await invocation.fiber.abort()
 
     async def _invoke(self, task_id: int, description: str, function: Callable[[], object]) -> None:
-        await self._continue(_Invocation(self._methods, task_id, description, function), None)
+        await self._continue(_Invocation(self, task_id, description, function), None)
 
     async def _continue(self, invocation: _Invocation, result: pb.CallResult | None) -> None:
         """Runs a handler until it returns or the server suspends it."""
@@ -507,15 +583,43 @@ class EventLoop:
                 timer.due_time.FromNanoseconds(timer.due_time.ToNanoseconds() + self._known_time)
         return self._source
 
+    def _add_output(self, output: pb.HandlerOutput) -> None:
+        output.consumed_event_count = self._consumed_count
+        self._outputs.append(output)
+        if len(self._outputs) == _MAX_OUTPUTS_PER_REQUEST:
+            self._full_requests.append(self._take_outputs())
+
+    def _take_outputs(self, **action: Any) -> pb.RunEventLoopRequest:
+        request = pb.RunEventLoopRequest(consumed_event_count=self._consumed_count, outputs=self._outputs, **action)
+        self._consumed_count, self._outputs = 0, []
+        return request
+
+    async def _flush(self) -> None:
+        """Sends the outputs. Consumed events count too, so that the trace is the same with and without log lines."""
+        if self._methods and self._source is not None and not self._is_waiting and not self._is_closed:
+            async with self._stream_lock:
+                if self._outputs or self._consumed_count or self._full_requests:
+                    await self._send_changes(self._source)
+
     async def _exchange(self, **action: Any) -> pb.RunEventLoopResponse:
         """Sends an action together with everything that has happened since the previous request."""
         source = await self._open()
-        request = pb.RunEventLoopRequest(consumed_event_count=self._consumed_count, **action)
-        self._consumed_count = 0
+        async with self._stream_lock:
+            return await self._send_changes(source, **action)
+
+    async def _send_changes(self, source: NetworkSource | NodeSource, **action: Any) -> pb.RunEventLoopResponse:
+        while self._full_requests:
+            await self._send(source, self._full_requests.popleft())
+        request = self._take_outputs(**action)
         while self._canceled_timers:
             request.canceled_timer_ids.append(self._canceled_timers.popleft())
         while self._new_timers:
             request.new_timers.append(self._new_timers.popleft())
+        return await self._send(source, request)
+
+    async def _send(
+        self, source: NetworkSource | NodeSource, request: pb.RunEventLoopRequest
+    ) -> pb.RunEventLoopResponse:
         response = await source.exchange(request)
         if response.HasField("batch"):
             self._batch, self._is_batch_stale = deque(response.batch.events), False
@@ -554,6 +658,13 @@ def _tunneled_methods(network: Network) -> dict[object, Any]:
         for method in service.methods
         if not method.server_streaming or method.name in ("DownloadFile", "SearchFiles")
     }
+
+
+def _is_plain_best_effort(request: node_pb2.SendMessageRequest) -> bool:
+    """Returns whether a best-effort send has a valid payload and no option that ``BestEffortSend`` cannot express."""
+    if not request.best_effort or request.topic or request.request_id or request.min_replicas:
+        return False
+    return 0 < len(request.data or request.text.encode()) <= _MAX_PAYLOAD_BYTES and request.timeout.ToNanoseconds() >= 0
 
 
 def _selects(subscription: _Subscription, event: pb.LoopEvent) -> bool:

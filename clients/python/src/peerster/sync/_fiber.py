@@ -26,6 +26,10 @@ class Fiber(Generic[Request, Reply]):
     def can_ask(self) -> bool:
         return getcurrent() is self._greenlet
 
+    def is_current(self) -> bool:
+        """Returns whether the caller, which has the function's context, is part of the live function."""
+        return getcurrent() is self._greenlet and not self._is_aborted
+
     def ask(self, request: Request) -> Reply:
         """Suspends the function until the scheduler replies."""
         if self._is_aborted or self._greenlet.parent is None:

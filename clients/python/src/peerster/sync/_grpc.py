@@ -29,6 +29,7 @@ node_stub = NodeServiceStub
 network_stub = NetworkServiceStub
 
 Channel = grpc.Channel
+Lock = threading.RLock
 sleep = time.sleep
 
 In = TypeVar("In")
