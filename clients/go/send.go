@@ -21,6 +21,7 @@ type sendOptions struct {
 	minReplicas      uint32
 	timeout          *durationpb.Duration
 	isBinary         bool
+	isBestEffort     bool
 }
 
 type sendOption func(*sendOptions)
@@ -44,10 +45,20 @@ func (o TopicOption) applyToSend(send *sendOptions) { send.topic = o.topic }
 // requires a cluster.
 func WithTopic(topic string) TopicOption { return TopicOption{topic} }
 
-// WithDestination makes [Node.Send] send a private text message, without a topic, to the named node. The message can be
+// WithDestination makes [Node.Send] send a private message, without a topic, to the named node. The message can be
 // lost. Send fails with reason NO_ROUTE if the node cannot find a route to the destination.
 func WithDestination(name string) SendOption {
 	return sendOption(func(o *sendOptions) { o.destination = &name })
+}
+
+// WithBestEffort sends a private message like a datagram, which can be lost, repeated or reordered. [Node.Send] then
+// never waits, and succeeds even if the node has to drop the message. No node stores the message, so only the watches
+// and applications that are running at the destination receive it. The option requires [WithDestination], and cannot be
+// combined with [WithRequestID].
+//
+//	_, err := node.Send(ctx, "heartbeat", peerster.WithDestination("bob"), peerster.WithBestEffort())
+func WithBestEffort() SendOption {
+	return sendOption(func(o *sendOptions) { o.isBestEffort = true })
 }
 
 // WithMinReplicas makes the call wait until count nodes, including the sender, have stored the rumor.
@@ -91,7 +102,7 @@ func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) 
 	if err != nil {
 		return nil, err
 	}
-	request := &pb.SendMessageRequest{Topic: o.topic, RequestId: o.requestID, MinReplicas: o.minReplicas, Timeout: o.timeout}
+	request := &pb.SendMessageRequest{Topic: o.topic, RequestId: o.requestID, MinReplicas: o.minReplicas, Timeout: o.timeout, BestEffort: o.isBestEffort}
 	if o.destination != nil {
 		if request.Destination = *o.destination; request.Destination == "" {
 			return nil, invalidRequest("the destination is empty: name a node, or omit WithDestination to publish to all nodes")
@@ -117,8 +128,8 @@ func (n *Node) SendBatch(ctx context.Context, payloads []string, options ...Send
 	if err != nil {
 		return nil, err
 	}
-	if o.destination != nil {
-		return nil, invalidRequest("a batch cannot have a destination: call Send for each private message")
+	if o.destination != nil || o.isBestEffort {
+		return nil, invalidRequest("a batch cannot have a destination or be best-effort: call Send for each private message")
 	}
 	request := &pb.BatchSendMessagesRequest{Topic: o.topic, RequestId: o.requestID, MinReplicas: o.minReplicas, Timeout: o.timeout}
 	if o.isBinary {

@@ -34,6 +34,13 @@ export interface SendOptions extends CallOptions {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly destination?: string | undefined;
   /**
+   * Sends the private message like a datagram, which can be lost, repeated or reordered. The call never waits, and
+   * succeeds even if the node has to drop the message. No node stores the message, so only the watches and applications
+   * that are running at the destination receive it. Requires `destination`, and cannot be combined with `requestId`.
+   * Default: false.
+   */
+  readonly bestEffort?: boolean | undefined;
+  /**
    * Topic by which readers can select the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster.
    * Default: no topic.
    */
@@ -50,7 +57,7 @@ export interface SendOptions extends CallOptions {
 }
 
 /** Options for {@link Node.sendBatch}. The options apply to the batch as a whole. */
-export type SendBatchOptions = Omit<SendOptions, 'destination'>;
+export type SendBatchOptions = Omit<SendOptions, 'destination' | 'bestEffort'>;
 
 /** A node, or its gossip address as `host:port`. */
 export type NodeOrAddress = string | { readonly gossipAddress: string };
@@ -192,7 +199,7 @@ export class Node implements AsyncDisposable {
    * Publishes a rumor to all nodes, or sends a private message if `destination` is set.
    *
    * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in `data`. A
-   *   private message can have neither bytes nor a topic.
+   *   private message cannot have a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
    *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry)
@@ -201,13 +208,21 @@ export class Node implements AsyncDisposable {
    *   did not catch up within the timeout; nothing was published, so retry after `metadata.retryAfterSeconds`.
    */
   async send(payload: string | Uint8Array, sendOptions: SendOptions = {}): Promise<SendMessageResponse> {
-    rejectUnknownOptions(sendOptions, ['destination', ...SEND_BATCH_OPTIONS]);
+    rejectUnknownOptions(sendOptions, ['destination', 'bestEffort', ...SEND_BATCH_OPTIONS]);
     if (sendOptions.destination === '')
       throw invalidRequestError('the destination is empty; name a node, or omit destination to publish to all nodes');
-    const { destination = '', topic = '', requestId = '', minReplicas = 0, timeout, ...options } = sendOptions;
+    const {
+      destination = '',
+      bestEffort = false,
+      topic = '',
+      requestId = '',
+      minReplicas = 0,
+      timeout,
+      ...options
+    } = sendOptions;
     const content = payload instanceof Uint8Array ? { data: payload } : { text: payload };
     return this.rpc.sendMessage(
-      { ...content, topic, destination, requestId, ...toWaitFields(minReplicas, timeout) },
+      { ...content, topic, destination, bestEffort, requestId, ...toWaitFields(minReplicas, timeout) },
       options,
     );
   }

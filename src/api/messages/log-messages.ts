@@ -42,6 +42,7 @@ export function toMessage(entry: VisibleEntry, wallTime: (at: number) => number,
     destination: entry.destination ?? '',
     resumeToken,
     node: '',
+    bestEffort: false,
   };
   return Object.assign(message, entry.content?.attributes ?? NO_ATTRIBUTES);
 }

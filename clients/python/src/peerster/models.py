@@ -60,11 +60,12 @@ class Message:
         gap: Skipped rumors of ``origin`` if ``kind`` is ``GAP``, otherwise None.
         received_from: Address of the peer that first delivered the message. Empty if this node published it.
         accept_time: Time at which this node accepted the message.
-        offset: Position in this node's log, starting at 1.
+        offset: Position in this node's log, starting at 1. 0 for a best-effort message.
         destination: Recipient of a private message. Empty for other messages.
         resume_token: Opaque token that resumes a watch after this message.
         node: Name of the node that accepted the message. Set only by ``Network.watch``.
         epoch: Sequence that ``id`` belongs to. It changes whenever the origin starts. None outside a cluster.
+        best_effort: Whether this is a private message that was sent with ``best_effort``. It is not in the log.
     """
 
     kind: MessageKind
@@ -81,6 +82,7 @@ class Message:
     epoch: str | None
     data: bytes | None = None
     topic: str = ""
+    best_effort: bool = False
 
     def __repr__(self) -> str:
         node = f", node={self.node!r}" if self.node else ""
@@ -92,7 +94,8 @@ class Message:
             return f"Message({header}, gap={self.gap!r}{node})"
         topic = f", topic={self.topic!r}" if self.topic else ""
         payload = f"text={self.text!r}" if self.data is None else f"data={self.data!r}"
-        return f"Message({header}{topic}, {payload}{destination}{node})"
+        best_effort = ", best_effort=True" if self.best_effort else ""
+        return f"Message({header}{topic}, {payload}{destination}{best_effort}{node})"
 
 
 @dataclass(frozen=True)

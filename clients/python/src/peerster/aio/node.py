@@ -245,6 +245,7 @@ class Node:
         *,
         topic: str = "",
         destination: NodeRef | None = None,
+        best_effort: bool = False,
         request_id: str = "",
         min_replicas: int = 0,
         timeout: Seconds = 10.0,
@@ -255,9 +256,13 @@ class Node:
             text: Payload of 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in
                 ``Message.data``.
             topic: Topic by which readers can select the message: up to 255 ASCII letters, digits and ``._-/:``.
-                Requires a cluster. A private message can have neither a topic nor a binary payload.
+                Requires a cluster. A private message cannot have a topic.
             destination: Recipient of a private message, as a node or a name. If it is None, the message
                 goes to all nodes.
+            best_effort: Sends the private message like a datagram, which can be lost, repeated or reordered. The call
+                never waits, and succeeds even if the node has to drop the message. No node stores the message, so
+                only the watches and applications that are running at the destination receive it. Requires
+                ``destination``, and cannot be combined with ``request_id``.
             request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
             timeout: Maximum total time to wait, for example for backlog space and ``min_replicas``, in seconds.
@@ -276,7 +281,7 @@ class Node:
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can
                 retry after ``metadata["retryAfterSeconds"]``.
         """
-        request = pb.SendMessageRequest(topic=topic, request_id=request_id)
+        request = pb.SendMessageRequest(topic=topic, request_id=request_id, best_effort=best_effort)
         if destination is not None:
             request.destination = to.name(destination)
             if not request.destination:
