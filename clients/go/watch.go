@@ -12,6 +12,8 @@ package peerster
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"iter"
@@ -36,7 +38,9 @@ type Watch struct {
 	dedup   *dedup
 	unread  []*pb.NodeMessage // received but not yet yielded; kept between calls to All
 
-	stallTimeout time.Duration
+	// bestEffortCount is the number of best-effort messages that have been read from the current stream.
+	bestEffortCount uint64
+	stallTimeout    time.Duration
 }
 
 // subscription is the connection state that [Watch] and [MemberWatch] have in common.
@@ -274,6 +278,7 @@ func (w *Watch) awaitMessage() error {
 		limit = defaultVirtualTimeout
 	}
 	request := &pb.ListMessagesRequest{PageToken: w.request.ResumeToken, PageSize: 1, Filter: w.request.Filter, WaitTimeout: durationpb.New(limit)}
+	request.WatchId, request.BestEffortCount = w.request.WatchId, w.bestEffortCount
 	page, err := w.node.RPC.ListMessages(w.streamCtx, request)
 	if ReasonOf(wrap(err)) == ReasonResumeTokenExpired {
 		return nil // The node restarted with a new log, which the stream reports.
@@ -347,6 +352,11 @@ func (w *Watch) subscribe() error {
 
 // openStream opens a stream and returns its first response.
 func (w *Watch) openStream() (*pb.WatchRumorsResponse, error) {
+	var id [16]byte
+	if _, err := rand.Read(id[:]); err != nil {
+		return nil, err
+	}
+	w.request.WatchId, w.bestEffortCount = hex.EncodeToString(id[:]), 0
 	stream, err := w.node.RPC.WatchRumors(w.streamCtx, w.request)
 	if err != nil {
 		return nil, err
@@ -366,6 +376,9 @@ func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 	w.dedup.markSeen(response.GetSubscribed().GetVersionVector())
 	var fresh []*pb.NodeMessage
 	for _, message := range messages {
+		if message.BestEffort {
+			w.bestEffortCount++
+		}
 		if w.dedup.add(message) {
 			fresh = append(fresh, message)
 		}

@@ -22,22 +22,22 @@ import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import { clusterRequiredError, validateAttribute } from '../core/protocol/validation.js';
+import { checkPlainText, clusterRequiredError, validateAttribute } from '../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { withBackpressure } from '../node/control/backpressure.js';
+import { BestEffortQueue, toBestEffortEntry } from '../node/control/best-effort-queue.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { checkDrainReport } from '../node/control/drain-report.js';
 import { followSearch } from '../node/control/follow-files.js';
 import { forceLeave, requireMembership, updateTags } from '../node/control/membership.js';
 import { listVersionVector } from '../node/control/version-vector.js';
-import { isTruncated, LogReader, readEntry, scanLog, type VisibleEntry } from '../node/log-reader.js';
+import { isTruncated, LogReader, NO_POSITION, readEntry, scanLog, type VisibleEntry } from '../node/log-reader.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
 import { VERSION } from '../version.js';
 import { NodeFiles } from './embedded-files.js';
-import { toPrivateText } from './private-text.js';
 import { throwPublicError, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
 
@@ -76,6 +76,11 @@ export interface EmbeddedNodeOptions
 export interface EmbeddedSendOptions extends AttributeSource {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly destination?: string | undefined;
+  /**
+   * Sends the private message like a datagram, which can be lost, repeated or reordered. The call never waits, and
+   * succeeds even if the node has to drop the message. No node stores the message. Requires `destination`. Default: false.
+   */
+  readonly bestEffort?: boolean | undefined;
   /** Topic of the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster. Default: no topic. */
   readonly topic?: string | undefined;
 }
@@ -108,8 +113,10 @@ export interface SearchOptions {
 
 /** A message in the log of an embedded node. */
 export interface Message extends OptionalAttributes {
-  /** Position in the log, starting at 1. */
+  /** Position in the log, starting at 1. Zero for a best-effort message. */
   readonly offset: number;
+  /** Whether this is a private message that was sent with `bestEffort`. Such a message is not in the log. */
+  readonly bestEffort: boolean;
   /**
    * Whether the entry is a rumor, a simple message, a private message or a gap. `truncated` is a notice that retention
    * has deleted the entries up to `offset`. It has no origin and no text.
@@ -241,22 +248,27 @@ export class EmbeddedNode implements AsyncDisposable {
    * message and, if the node has a data directory, persisted it. A rumor first waits, without a time limit, while too
    * many earlier messages have reached none of the reachable neighbors (backpressure).
    *
-   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and cannot be sent privately.
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.
    *   For a topic or bytes, also `INVALID_REQUEST`, or `INVALID_STATE` outside a cluster.
    */
   send(payload: string | Uint8Array, options: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
-      rejectUnknownOptions(options, ['destination', ...ATTRIBUTE_NAMES]);
+      rejectUnknownOptions(options, ['destination', 'bestEffort', ...ATTRIBUTE_NAMES]);
       const content = createContent(payload, pickAttributes(options));
       const { destination } = options;
-      const text = destination === undefined ? '' : toPrivateText(content);
+      if (options.bestEffort) {
+        const message = { origin: this.name, destination: destination ?? '', content };
+        this.udp.command(({ services }) => services.sendBestEffort(content, message.destination));
+        return this.toMessage(toBestEffortEntry(message, undefined, this.udp.clock.now()));
+      }
+      if (this.cluster === undefined) checkPlainText(content);
       await this.udp.ready();
-      if (destination !== undefined) await awaitRoute(this.udp, { text, destination });
+      if (destination !== undefined) await awaitRoute(this.udp, { content, destination });
       const publish = (): VisibleEntry =>
         this.udp.command((node) => {
           const position =
-            destination === undefined ? node.publish(content) : node.services.sendPrivate(text, destination);
+            destination === undefined ? node.publish(content) : node.services.sendPrivate(content, destination);
           return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
         });
       const entry = await withBackpressure(this.udp, publish, {}, destination);
@@ -283,6 +295,7 @@ export class EmbeddedNode implements AsyncDisposable {
   /**
    * Yields each message exactly once, in log order, until the node closes. New messages count from the time of this
    * call. A watch from the beginning starts with an entry of kind `truncated` if retention has deleted messages.
+   * The watch also yields the best-effort messages that arrive after the first request for a message.
    *
    * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node discards messages before the caller reads them.
    */
@@ -523,10 +536,15 @@ export class EmbeddedNode implements AsyncDisposable {
     const source = { log, control: this.udp, notifier: this.notifier };
     const reader = new LogReader(source, from === 'beginning' ? log.oldest : from - 1, signal);
     const query = { filter: { topic }, messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes };
+    const bestEffort = Number.isFinite(last)
+      ? undefined
+      : new BestEffortQueue(this.udp, query.filter, () => reader.waiter.wake());
     try {
       if (from === 'beginning' && isTruncated(log, query.filter)) yield this.describeTruncation(log.oldest);
       while (reader.position < last && !signal?.aborted) {
-        if (reader.canRead) {
+        const [entry] = bestEffort?.take(reader.position, 0) ?? [];
+        if (entry !== undefined) yield this.toMessage(entry);
+        else if (reader.canRead) {
           const { found } = await reader.read((position) => scanLog(log, position, query));
           for (const entry of found) if (entry.position < last && !signal?.aborted) yield this.toMessage(entry);
         } else if (!this.closing.aborted) await reader.waiter.wait();
@@ -537,6 +555,7 @@ export class EmbeddedNode implements AsyncDisposable {
       throwPublicError(error);
     } finally {
       reader.close();
+      bestEffort?.close();
     }
   }
 
@@ -549,6 +568,7 @@ export class EmbeddedNode implements AsyncDisposable {
     const { text, data, ...attributes } = toPublicContent(content);
     return {
       offset: position + 1,
+      bestEffort: position === NO_POSITION,
       kind,
       origin: nodeNameOf(origin),
       epoch: epochOf(origin) || undefined,

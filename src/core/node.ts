@@ -39,6 +39,7 @@ import type { MemberUpdate } from './protocol/member.js';
 import {
   Capability,
   type Checkpoint,
+  isBestEffort,
   isBulkPacket,
   isHistorySearch,
   isRumor,
@@ -147,6 +148,7 @@ export class Node {
     const reason =
       validatePacket(packet) ?? this.parts.mode.validate(packet) ?? this.dispatch(packet, from, bytes, run);
     if (typeof reason !== 'string') return;
+    if (isBestEffort(packet)) return this.parts.emit({ kind: 'dropped', reason, from, bytes: 0, message: packet });
     // The event is emitted without checking `wants`, because the host always counts drops.
     for (let count = run?.length ?? 1; count > 0; count--) this.parts.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }
@@ -164,7 +166,7 @@ export class Node {
     parts.peers.onPacket(from, packet, bytes);
     broadcast.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return 'wrong-mode';
-    if (isBulkPacket(packet) && !acceptNumbered(parts, packet, from)) return 'duplicate';
+    if (isBulkPacket(packet) && !acceptNumbered(parts, packet, from) && !isBestEffort(packet)) return 'duplicate';
     if (!broadcast.hasRoomFor(isRumor(packet) ? packet.origin : undefined, from) && this.wouldAppend(packet)) {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
       if (packet.kind === 'private') this.services.router.acknowledge(packet, from, RouteOutcome.busy);
@@ -235,7 +237,10 @@ export class Node {
    */
   private wouldAppend(packet: Packet): boolean {
     if (isRumor(packet)) return packet.id >= this.nextId(packet.origin);
-    return packet.kind === 'simple' || (packet.kind === 'private' && packet.destination === this.name);
+    return (
+      packet.kind === 'simple' ||
+      (packet.kind === 'private' && packet.destination === this.name && !isBestEffort(packet))
+    );
   }
 
   /** Tells a member that this node runs without membership. */

@@ -153,6 +153,8 @@ export const GOSSIP_SCHEMA = {
     3: ['text', 'text'],
     4: ['destination', 'text'],
     5: ['hop_limit', 'uint32'],
+    16: ['data', 'bytes'],
+    17: ['best_effort', 'bool'],
     20: ['route', 'RouteHeader'],
   },
   DataRequest: {

@@ -13,9 +13,12 @@ import type { ChangeNotifier, Waiter } from './control/change-notifier.js';
 import type { ReadonlyNodeControl } from './control/node-control.js';
 import { WorkQueue } from './work-queue.js';
 
+/** The position of a best-effort message, which is not in the log. */
+export const NO_POSITION = -1;
+
 /** A message or a gap as users see it. */
 export interface VisibleEntry<From = Peer> {
-  /** Zero-based position in the log. */
+  /** Zero-based position in the log, or `NO_POSITION`. */
   readonly position: number;
   readonly kind: LogEntryKind;
   readonly origin: string;
@@ -80,7 +83,7 @@ export function isTruncated(log: MessageLog, filter: EntryFilter = {}): boolean 
   return log.mayHaveDeleted(0, filter);
 }
 
-function matches(entry: VisibleEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
+export function matchesFilter(entry: VisibleEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
   if (topic !== undefined && entry.content !== undefined && entry.content.attributes.topic !== topic) return false;
   // A damaged record without an ID may have been any private message of its origin.
   if (entry.gap?.lastId === 0) return origin === undefined || nodeNameOf(entry.origin) === origin;
@@ -143,7 +146,7 @@ export function scanLog(log: MessageLog, start: number, query: LogQuery): LogPag
     if (stored === undefined) return toPage(true);
     const entry = toVisible(stored, position);
     position += isBackward ? -1 : 1;
-    if (entry === undefined || !matches(entry, filter)) continue;
+    if (entry === undefined || !matchesFilter(entry, filter)) continue;
     found.push(entry);
     bytes += responseSize(entry);
   }

@@ -342,6 +342,8 @@ export const PRIVATE_MESSAGE_FORMATS: Readonly<Record<Dialect, MessageFormat<Pri
     text: text(3),
     destination: text(4),
     hopLimit: uint32(5),
+    data: optional(bytes(16)),
+    bestEffort: optional(bool(17)),
     route: ROUTE_HEADER_FIELD,
   }),
   reference: new MessageFormat(privateMessage('', 0, '', '', 0), {
@@ -350,6 +352,8 @@ export const PRIVATE_MESSAGE_FORMATS: Readonly<Record<Dialect, MessageFormat<Pri
     destination: text(3),
     text: text(4),
     hopLimit: uint32(5),
+    data: optional(bytes(16)),
+    bestEffort: optional(bool(17)),
     route: ROUTE_HEADER_FIELD,
   }),
 };

@@ -579,7 +579,7 @@ const (
 	EventKind_EVENT_KIND_PEER_REMOVED EventKind = 9
 	// The node received a rumor with a known origin and ID but a different payload. The node keeps the first rumor.
 	EventKind_EVENT_KIND_COLLISION EventKind = 10
-	// The node dropped an incoming packet.
+	// The node dropped an incoming packet, or a best-effort message that it could not send.
 	EventKind_EVENT_KIND_DROPPED EventKind = 11
 	// The node accepted a buffered out-of-order rumor because the preceding rumors arrived. The rumor was reported
 	// earlier as EVENT_KIND_RUMOR with `accepted` set to false.
@@ -811,7 +811,8 @@ type NodeMessage struct {
 	// In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
 	// Outside a cluster, the field is not set.
 	Epoch *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
-	// True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0.
+	// True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
+	// and its `resume_token` marks the position that the watch has reached in the log.
 	BestEffort    bool `protobuf:"varint,14,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1955,6 +1956,9 @@ type SendMessageRequest struct {
 	// never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
 	// message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
 	// to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+	//
+	// A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
+	// private message, and so do the nodes behind it on the route.
 	BestEffort    bool `protobuf:"varint,8,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2068,8 +2072,7 @@ type SendMessageRequest_Text struct {
 }
 
 type SendMessageRequest_Data struct {
-	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-	// `destination`.
+	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster.
 	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof"`
 }
 
@@ -2424,9 +2427,14 @@ type ListMessagesRequest struct {
 	// Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
 	// expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
 	// while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
-	WaitTimeout   *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	WaitTimeout *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
+	// Optional. The `watch_id` of a WatchRumors stream that the client is about to read. The wait then also ends, with a
+	// nonempty `next_page_token`, if that stream has ended or has more than `best_effort_count` best-effort messages.
+	WatchId string `protobuf:"bytes,6,opt,name=watch_id,json=watchId,proto3" json:"watch_id,omitempty"`
+	// Optional. The number of best-effort messages that the client has read from the stream with `watch_id`.
+	BestEffortCount uint64 `protobuf:"varint,7,opt,name=best_effort_count,json=bestEffortCount,proto3" json:"best_effort_count,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListMessagesRequest) Reset() {
@@ -2492,6 +2500,20 @@ func (x *ListMessagesRequest) GetWaitTimeout() *durationpb.Duration {
 		return x.WaitTimeout
 	}
 	return nil
+}
+
+func (x *ListMessagesRequest) GetWatchId() string {
+	if x != nil {
+		return x.WatchId
+	}
+	return ""
+}
+
+func (x *ListMessagesRequest) GetBestEffortCount() uint64 {
+	if x != nil {
+		return x.BestEffortCount
+	}
+	return 0
 }
 
 // Response message for NodeService.ListMessages.
@@ -2600,8 +2622,11 @@ type WatchRumorsRequest struct {
 	// Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
 	// field if the caller cannot move to another node.
 	IgnoreFullDisk *bool `protobuf:"varint,6,opt,name=ignore_full_disk,json=ignoreFullDisk,proto3,oneof" json:"ignore_full_disk,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Optional. A random string of up to 64 characters that identifies this stream in `ListMessagesRequest.watch_id`. A
+	// client needs the ID only if it waits for best-effort messages with ListMessages. Use a new ID for each stream.
+	WatchId       string `protobuf:"bytes,7,opt,name=watch_id,json=watchId,proto3" json:"watch_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchRumorsRequest) Reset() {
@@ -2674,6 +2699,13 @@ func (x *WatchRumorsRequest) GetIgnoreFullDisk() bool {
 		return *x.IgnoreFullDisk
 	}
 	return false
+}
+
+func (x *WatchRumorsRequest) GetWatchId() string {
+	if x != nil {
+		return x.WatchId
+	}
+	return ""
 }
 
 // Response message for NodeService.WatchRumors.
@@ -6410,7 +6442,7 @@ type TraceEvent struct {
 	// The origin of the rumor or message. For EVENT_KIND_DOWNLOADING and EVENT_KIND_FOUND, this is the name of the node
 	// that has the file. For EVENT_KIND_MEMBER, this is the name of the member.
 	Origin string `protobuf:"bytes,4,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The rumor ID, or 0 if the event does not involve a rumor.
+	// The rumor ID, the random ID of a best-effort message, or 0 for other events.
 	Id uint32 `protobuf:"varint,5,opt,name=id,proto3" json:"id,omitempty"`
 	// The skipped rumors. Set for EVENT_KIND_GAP.
 	Gap *Gap `protobuf:"bytes,30,opt,name=gap,proto3" json:"gap,omitempty"`
@@ -6453,7 +6485,10 @@ type TraceEvent struct {
 	SearchEndReason SearchEndReason `protobuf:"varint,19,opt,name=search_end_reason,json=searchEndReason,proto3,enum=peerster.v1.SearchEndReason" json:"search_end_reason,omitempty"`
 	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
 	// EVENT_KIND_MEMBER, this is the member's epoch.
-	Epoch         *string `protobuf:"bytes,40,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	Epoch *string `protobuf:"bytes,40,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	// True if the event is about a best-effort message. Set for EVENT_KIND_CLIENT, EVENT_KIND_PRIVATE and
+	// EVENT_KIND_DROPPED, which then also have the message's `id`, `destination` and payload.
+	BestEffort    bool `protobuf:"varint,41,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6658,6 +6693,13 @@ func (x *TraceEvent) GetEpoch() string {
 		return *x.Epoch
 	}
 	return ""
+}
+
+func (x *TraceEvent) GetBestEffort() bool {
+	if x != nil {
+		return x.BestEffort
+	}
+	return false
 }
 
 type isTraceEvent_Payload interface {
@@ -6906,14 +6948,16 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
 	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
-	"\x05topic\x18\x04 \x01(\tR\x05topic\"\xe6\x01\n" +
+	"\x05topic\x18\x04 \x01(\tR\x05topic\"\xad\x02\n" +
 	"\x13ListMessagesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
 	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
-	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xea\x01\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\x12\x19\n" +
+	"\bwatch_id\x18\x06 \x01(\tR\awatchId\x12*\n" +
+	"\x11best_effort_count\x18\a \x01(\x04R\x0fbestEffortCount\"\xea\x01\n" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
@@ -6921,14 +6965,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\vexplanation\x18\x04 \x01(\tR\vexplanation\x12!\n" +
 	"\ttruncated\x18\x05 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
 	"\n" +
-	"_truncated\"\xc8\x02\n" +
+	"_truncated\"\xe3\x02\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
 	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12(\n" +
 	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\x12-\n" +
-	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01B\x13\n" +
+	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01\x12\x19\n" +
+	"\bwatch_id\x18\a \x01(\tR\awatchIdB\x13\n" +
 	"\x11_ignore_full_disk\"\x9f\x02\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +
@@ -7156,7 +7201,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12.\n" +
 	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCount\x126\n" +
 	"\theartbeat\x18\x04 \x01(\v2\x16.peerster.v1.HeartbeatH\x00R\theartbeatB\t\n" +
-	"\apayload\"\x90\x06\n" +
+	"\apayload\"\xb1\x06\n" +
 	"\n" +
 	"TraceEvent\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.peerster.v1.EventKindR\x04kind\x12.\n" +
@@ -7183,7 +7228,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05found\x18\x11 \x01(\v2\x18.peerster.v1.SearchMatchR\x05found\x12\x1b\n" +
 	"\tsearch_id\x18\x12 \x01(\rR\bsearchId\x12H\n" +
 	"\x11search_end_reason\x18\x13 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x0fsearchEndReason\x12\x19\n" +
-	"\x05epoch\x18( \x01(\tH\x01R\x05epoch\x88\x01\x01B\t\n" +
+	"\x05epoch\x18( \x01(\tH\x01R\x05epoch\x88\x01\x01\x12\x1f\n" +
+	"\vbest_effort\x18) \x01(\bR\n" +
+	"bestEffortB\t\n" +
 	"\apayloadB\b\n" +
 	"\x06_epoch\"\x11\n" +
 	"\x0fShutdownRequest\"\x12\n" +

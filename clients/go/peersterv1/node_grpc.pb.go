@@ -110,15 +110,18 @@ type NodeServiceClient interface {
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
 	// the call waits for that route until its deadline.
 	//
+	// With `best_effort`, the call waits for none of these things, and no node retransmits the message.
+	//
 	// Errors:
 	//
 	//   - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
 	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-	//     set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
-	//     message.
-	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+	//     set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+	//     `best_effort` is set without a valid `destination` or with `request_id`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+	//     `best_effort` is set, but the node runs in simple mode.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
 	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
@@ -185,6 +188,9 @@ type NodeServiceClient interface {
 	//
 	// The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
 	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+	//
+	// The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+	// by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
 	//
 	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
 	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
@@ -778,15 +784,18 @@ type NodeServiceServer interface {
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
 	// the call waits for that route until its deadline.
 	//
+	// With `best_effort`, the call waits for none of these things, and no node retransmits the message.
+	//
 	// Errors:
 	//
 	//   - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
 	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-	//     set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
-	//     message.
-	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+	//     set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+	//     `best_effort` is set without a valid `destination` or with `request_id`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+	//     `best_effort` is set, but the node runs in simple mode.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
 	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
@@ -853,6 +862,9 @@ type NodeServiceServer interface {
 	//
 	// The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
 	// log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+	//
+	// The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+	// by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
 	//
 	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
 	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind

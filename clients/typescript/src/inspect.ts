@@ -6,7 +6,10 @@ import { MessageKind, type NodeMessage } from '../../../src/gen/peerster/v1/node
 export const INSPECT: unique symbol = Symbol.for('nodejs.util.inspect.custom');
 
 /** Formats an object as `Type { key: "value" }`, omitting undefined and empty fields. */
-export function formatObject(type: string, fields: Readonly<Record<string, string | number | undefined>>): string {
+export function formatObject(
+  type: string,
+  fields: Readonly<Record<string, string | number | boolean | undefined>>,
+): string {
   const entries = Object.entries(fields)
     .filter(([, value]) => value !== undefined && value !== '')
     .map(([key, value]) => `${key}: ${JSON.stringify(value)}`);
@@ -36,6 +39,7 @@ function formatMessage(this: NodeMessage): string {
     data: this.data && `${this.data.length} bytes`,
     gap,
     destination,
+    bestEffort: this.bestEffort || undefined,
     receivedFrom,
     node,
     offset: Number(offset),

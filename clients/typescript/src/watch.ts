@@ -189,6 +189,8 @@ class WatchState implements StreamState {
   start: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>;
   hasSubscribed = false;
   isVirtual = false;
+  /** Identifies the current stream and its read best-effort messages, so that a long poll can wait for the next one. */
+  stream = { watchId: '', bestEffortCount: 0n };
   private readonly deduplicator: Deduplicator;
 
   constructor({ from, resumeToken = '' }: WatchOptions) {
@@ -205,6 +207,7 @@ class WatchState implements StreamState {
       this.deduplicator.markSeen(event.value.versionVector);
       messages = createNotices(event.value, response.resumeToken);
     }
+    for (const { bestEffort } of messages) if (bestEffort) this.stream.bestEffortCount++;
     const newMessages = messages.filter((message) => this.deduplicator.add(message));
     this.start = { resumeToken: response.resumeToken, fromBeginning: false };
     return newMessages;
@@ -241,10 +244,12 @@ async function* openStream(
   const progressInterval = toDuration(stallTimeout / HEARTBEATS_PER_STALL_TIMEOUT);
   const deadline = new StreamDeadline(state, options);
   const { callOptions } = deadline;
+  const watchId = crypto.randomUUID();
+  state.stream = { watchId, bestEffortCount: 0n };
   let isOpen = false;
   try {
     for await (const response of connection.node.watchRumors(
-      { ...state.start, filter, progressInterval },
+      { ...state.start, filter, progressInterval, watchId },
       callOptions,
     )) {
       deadline.clear();
@@ -282,14 +287,20 @@ function checkStall(
   throw new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
 }
 
-/** Waits until the log has another matching message, advancing virtual time if necessary. Throws `TIMED_OUT`. */
+/** Waits until the stream has another matching message, advancing virtual time if necessary. Throws `TIMED_OUT`. */
 async function awaitNextMessage(
   connection: Connection,
   state: WatchState,
   { filter, timeout = DEFAULT_VIRTUAL_TIMEOUT_MS }: WatchOptions,
   options: CallOptions,
 ): Promise<void> {
-  const request = { pageToken: state.start.resumeToken, pageSize: 1, filter, waitTimeout: toDuration(timeout) };
+  const request = {
+    ...state.stream,
+    pageToken: state.start.resumeToken,
+    pageSize: 1,
+    filter,
+    waitTimeout: toDuration(timeout),
+  };
   const page = await connection.node.listMessages(request, options).catch((error: unknown) => {
     // The node may have restarted with a new log. The stream reports that case.
     if (error instanceof PeersterError && error.reason === 'RESUME_TOKEN_EXPIRED') return undefined;

@@ -11,7 +11,7 @@ import {
   type NodeEvent,
   type SearchEndReason,
 } from '../../core/protocol/events.js';
-import type { Rumor, Want } from '../../core/protocol/packet.js';
+import { isBestEffort, type PrivateMessage, type Rumor, type Want } from '../../core/protocol/packet.js';
 import {
   SearchEndReason as ApiEndReason,
   EventKind as ApiKind,
@@ -44,7 +44,11 @@ export function toEventKinds(requested: readonly ApiKind[]): ReadonlySet<EventKi
 type Details = Parameters<typeof TraceEvent.fromPartial>[0];
 
 const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K }>) => Details } = {
-  client: (event) => ({ ...toPublicContent(event.content), destination: event.destination ?? '' }),
+  client: ({ content, destination = '', bestEffortId }) => ({
+    ...toPublicContent(content),
+    destination,
+    ...(bestEffortId !== undefined && { bestEffort: true, id: bestEffortId }),
+  }),
   simple: ({ from, message }) => ({ peer: formatAddress(from), origin: message.originalName, text: message.contents }),
   rumor: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: event.isNew }),
   released: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: true }),
@@ -64,7 +68,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
     destination,
     reason: step,
   }),
-  private: ({ from, message: { origin, text, hopLimit } }) => ({ peer: formatAddress(from), origin, text, hopLimit }),
+  private: ({ from, message }) => ({ peer: formatAddress(from), ...privateDetails(message) }),
   downloading: ({ file, metahash, chunk, from }) => ({ fileName: file, metahash, chunk: BigInt(chunk), origin: from }),
   reconstructed: ({ file, metahash }) => ({ fileName: file, metahash }),
   'download-failed': ({ file, metahash, code, message }) => ({ fileName: file, metahash, reason: code, text: message }),
@@ -76,7 +80,12 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   gap: (event) => ({ ...splitOrigin(event.origin), gap: toGap(event) }),
   member: ({ member, reason }) => ({ origin: member.name, epoch: member.epoch, text: member.address, reason }),
   'join-refused': ({ reason, address }) => ({ reason, text: address }),
-  dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, sizeBytes: bytes }),
+  dropped: ({ from, reason, bytes, message }) => ({
+    peer: formatAddress(from),
+    reason,
+    sizeBytes: bytes,
+    ...(message && privateDetails(message)),
+  }),
 };
 
 /** Converts a node event to a TraceEvent. `at` is the time of the event, in milliseconds since the Unix epoch. */
@@ -100,6 +109,12 @@ export function toSearchEndReason(reason: SearchEndReason): ApiEndReason {
 
 export function toSearchMatch({ fileName, metahash, node, chunks, chunkCount }: Match): SearchMatch {
   return { fileName, metahash, node, chunks: [...chunks], chunkCount: BigInt(chunkCount) };
+}
+
+function privateDetails(message: PrivateMessage): Details {
+  const { origin, id, text, data, destination, hopLimit } = message;
+  const payload = data === undefined ? { text } : { data };
+  return { origin, ...payload, hopLimit, ...(isBestEffort(message) && { bestEffort: true, id, destination }) };
 }
 
 function rumorDetails({ rumor }: { rumor: Rumor }): Details {

@@ -7,7 +7,7 @@ import { invalidRequest } from '../../core/protocol/errors.js';
 import { clusterRequiredError, validateAttribute } from '../../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
-import type { EntryFilter, VisibleEntry } from '../../node/log-reader.js';
+import { type EntryFilter, NO_POSITION, type VisibleEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
 import { enumToString, stringToEnum } from './enums.js';
 
@@ -42,7 +42,7 @@ export function toMessage(entry: VisibleEntry, wallTime: (at: number) => number,
     destination: entry.destination ?? '',
     resumeToken,
     node: '',
-    bestEffort: false,
+    bestEffort: entry.position === NO_POSITION,
   };
   return Object.assign(message, entry.content?.attributes ?? NO_ATTRIBUTES);
 }

@@ -1,8 +1,8 @@
 // NodeService handlers that read the message log: ListMessages, WatchRumors and AwaitRumors.
 //
-// A watcher's only state is its position in the log. Nothing is buffered per watcher, so a slow client falls behind
+// A watcher's state is its position in the log. No log entry is buffered per watcher, so a slow client falls behind
 // without using memory, and fails with RESUME_TOKEN_EXPIRED once retention may have deleted a message that it
-// asked for.
+// asked for. Only best-effort messages, which are in no log, wait in a bounded queue.
 
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -15,6 +15,7 @@ import type {
   VersionVectorEntry,
   WatchRumorsRequest,
 } from '../../gen/peerster/v1/node.js';
+import { BestEffortQueue } from '../../node/control/best-effort-queue.js';
 import { CaughtUpMarker } from '../../node/control/caught-up-marker.js';
 import { awaitChange, awaitVersionVector, type WaitOptions } from '../../node/control/change-notifier.js';
 import { resolveOrigin } from '../../node/control/version-vector.js';
@@ -22,10 +23,11 @@ import { type EntryFilter, isTruncated, LogReader, readPage } from '../../node/l
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
+import { BestEffortCounter } from '../best-effort-counter.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
-import { toEntryFilter } from '../messages/log-messages.js';
+import { toEntryFilter, toMessage } from '../messages/log-messages.js';
 import { type PageSizeLimits, resolvePageSize } from '../messages/pages.js';
 import {
   encodeResumeTokenAfterPage,
@@ -56,13 +58,28 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
   const isEmpty = (): boolean => page.messages.length === 0 && page.nextPageToken === '';
   const hasMore = async (): Promise<boolean> => {
     page = await listPage(context, { ...request, pageToken: page.resumeToken }, call);
+    if (isEmpty() && canReadWatch(context, request)) page = { ...page, nextPageToken: page.resumeToken };
     // In virtual time, this call may be the only one that lets time advance until the disk recovers.
     if (isEmpty() && timeout > 0 && !control.clock.isVirtual) checkCanDeliver(context);
     return !isEmpty();
   };
-  if (isEmpty()) await awaitChange(control, notifier, hasMore, { ...toWaitOptions({}, call), timeout });
+  if (isEmpty()) {
+    const wait = { ...toWaitOptions({}, call), timeout };
+    const stopListening = BestEffortCounter.onChange(request, () => notifier.wakeAll());
+    await awaitChange(control, notifier, hasMore, wait).finally(stopListening);
+  }
   return { ...page, truncated };
 };
+
+/**
+ * Returns whether the watch that a poll names has a best-effort message or its end to report. A full disk would also end
+ * the client's next watch, so the poll then keeps waiting.
+ */
+function canReadWatch({ log }: ReadonlyServiceContext, request: ListMessagesRequest): boolean {
+  return (
+    BestEffortCounter.hasUnread(request) || (BestEffortCounter.hasEnded(request) && log.durable?.full === undefined)
+  );
+}
 
 /** Throws DISK_FULL if the node cannot save new messages, so that a caller that would wait for them moves on. */
 function checkCanDeliver({ log }: ReadonlyServiceContext): void {
@@ -126,6 +143,9 @@ async function startAfter(
   );
 }
 
+/** Approximate maximum size of the payloads in a response with best-effort messages, in bytes. */
+const BEST_EFFORT_BATCH_BYTES = 32_768;
+
 const PROGRESS_INTERVAL_MS = { default: 10_000, min: 100 };
 
 /** Streams messages until the client ends the call. Throws RESUME_TOKEN_EXPIRED, DISK_FULL or CLOSED. */
@@ -141,9 +161,14 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     request.resumeToken === ''
       ? { position: request.fromBeginning ? log.oldest : log.end, logReset: false }
       : await resumeAfter(context, request.resumeToken, filter, signal);
+  const counter = BestEffortCounter.open(request.watchId);
   const group = context.watchGroups.join(filter);
   const reader = new LogReader(context, start.position, signal);
   const { waiter } = reader;
+  const bestEffort = new BestEffortQueue(context.control, filter, () => {
+    counter.add(1);
+    waiter.wake();
+  });
   // The client's own token has a checksum even if the preceding entry is not in memory.
   const currentToken = (): string =>
     (reader.position === start.position && !start.logReset && request.resumeToken) ||
@@ -164,6 +189,13 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
         yield { event: { $case: 'caughtUp', value: {} }, resumeToken: currentToken() };
         continue;
       }
+      const entries = bestEffort.take(reader.position, BEST_EFFORT_BATCH_BYTES);
+      if (entries.length > 0) {
+        const resumeToken = currentToken();
+        const messages = entries.map((entry) => toMessage(entry, context.wallTime, resumeToken));
+        yield { event: { $case: 'batch', value: { messages } }, resumeToken };
+        continue;
+      }
       const response = reader.canRead ? (await reader.read((position) => group.read(position))).response : undefined;
       if (response !== undefined || isProgressDue) {
         yield response ?? {
@@ -172,7 +204,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
         };
         isProgressDue = false;
         progressTimer.refresh();
-      } else if (!reader.canRead && !marker?.isDue(reader.position)) {
+      } else if (!reader.canRead && !marker?.isDue(reader.position) && !bestEffort.peek(reader.position)) {
         if (reader.position >= log.end && !request.ignoreFullDisk) checkCanDeliver(context);
         await waiter.wait();
       }
@@ -182,6 +214,8 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     marker?.close();
     reader.close();
     group.leave();
+    bestEffort.close();
+    counter.close(bestEffort.size);
   }
 };
 

@@ -20,7 +20,12 @@ import { joinOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
-import { checkPlainText, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
+import {
+  checkPlainText,
+  validateAttributes,
+  validatePayload,
+  validatePrivateContent,
+} from '../../core/protocol/validation.js';
 import { summarize } from '../../core/rumors/log-entry.js';
 import type {
   BatchSendMessagesRequest,
@@ -36,7 +41,6 @@ import { loadEntry } from '../../node/log-reader.js';
 import { formatOrigin, splitOrigin } from '../../text/origin.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
-import { toPrivateText } from '../private-text.js';
 import { IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
 import { toWaitOptions } from './messages.js';
@@ -89,8 +93,22 @@ export class MessageSender {
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { destination, requestId, minReplicas, timeout } = request;
-    const messages = [readContent(request, this.context.isInCluster)];
-    return this.submit({ messages, destination, requestId, minReplicas, timeout }, call);
+    const content = readContent(request, this.context.isInCluster);
+    const submission = { messages: [content], destination, requestId, minReplicas, timeout };
+    return request.bestEffort ? this.sendBestEffort(content, submission) : this.submit(submission, call);
+  }
+
+  /** Sends a best-effort message without waiting for anything. */
+  private sendBestEffort(content: Content, request: PublishRequest): SendMessageResponse {
+    const { control, log, resumeTokenAt } = this.context;
+    if (request.requestId !== '')
+      throw apiError(
+        'INVALID_REQUEST',
+        (term) => `${term('request_id')} cannot be used with best-effort messages, which are not deduplicated`,
+      );
+    if (request.minReplicas > 1 && request.destination !== '') checkMinReplicas(control, request);
+    control.command(({ services }) => services.sendBestEffort(content, request.destination));
+    return { origin: control.info.name, id: 0, resumeToken: resumeTokenAt(log.end) };
   }
 
   /** Publishes all messages of a batch or none. Throws the errors of `send`, except for NO_ROUTE. */
@@ -191,8 +209,7 @@ export class MessageSender {
     });
     try {
       await control.ready(ended);
-      if (destination !== '')
-        await awaitRoute(control, { text: toPrivateText(messages[0] as Content), destination }, ended);
+      if (destination !== '') await awaitRoute(control, { content: messages[0] as Content, destination }, ended);
     } finally {
       cancelTimer();
     }
@@ -216,7 +233,7 @@ export class MessageSender {
       const publish = (): number =>
         destination === ''
           ? node.publishBatch(messages.slice(index, end), request && { requestId: request.requestId, index })
-          : node.services.sendPrivate(toPrivateText(messages[index] as Content), destination);
+          : node.services.sendPrivate(messages[index] as Content, destination);
       if (storage === undefined || request === undefined) return publish();
       return storage.withRequest({ ...request, index, count: messages.length }, publish);
     };
@@ -257,8 +274,8 @@ export function readContent(request: SendMessageRequest, isInCluster: boolean): 
   validateAttributes(content);
   if (text !== '' && content.payload !== text)
     throw invalidRequest('text and data are mutually exclusive; set only one of them');
-  if (destination !== '') toPrivateText(content);
-  validatePayload(content);
+  if (destination === '') validatePayload(content);
+  else validatePrivateContent(content);
   return content;
 }
 

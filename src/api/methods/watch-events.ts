@@ -3,7 +3,7 @@
 import { createContent } from '../../core/protocol/content.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
-import { messageSize } from '../../core/protocol/packet.js';
+import { messageSize, privateContentOf } from '../../core/protocol/packet.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
 import { findAccount } from '../call-budget.js';
 import { toEventKinds, toTraceEvent } from '../messages/event-messages.js';
@@ -56,7 +56,8 @@ function estimateEventBytes(event: NodeEvent): number {
   if (event.kind === 'client') return event.content.size;
   if (event.kind === 'status') return event.status.want.length * WANT_BYTES;
   if (event.kind === 'simple') return createContent(event.message.contents).size;
-  if (event.kind === 'private') return createContent(event.message.text).size;
+  if (event.kind === 'private' || event.kind === 'dropped')
+    return event.message ? privateContentOf(event.message).size : 0;
   return event.kind === 'found' ? event.match.chunks.length * CHUNK_NUMBER_BYTES : 0;
 }
 

@@ -170,6 +170,7 @@ function formatMessage(message: NodeMessage): string {
 
 interface SendFlags extends NodeClientFlags {
   readonly to?: string;
+  readonly bestEffort?: boolean;
   readonly requestId?: string;
   readonly minReplicas?: number;
   readonly lines?: boolean;
@@ -202,15 +203,17 @@ export const sendCommand = commanderCommand((io) =>
       new Option('--lines', 'publish each non-empty line of standard input as a message, in batches').conflicts([
         'to',
         'requestId',
+        'bestEffort',
       ]),
     )
     .option('--to <node>', 'send a private message to this node')
+    .option('--best-effort', 'with --to, send the message once and without storing it, like a datagram')
     .addOption(new Option('--topic <topic>', 'publish under this topic (requires a cluster)').conflicts('to'))
     .addOption(
       new Option(
         '--file <path>',
-        'publish the bytes of this file, or of standard input for -, instead of a text (requires a cluster)',
-      ).conflicts(['to', 'lines']),
+        'send the bytes of this file, or of standard input for -, instead of a text (requires a cluster)',
+      ).conflicts('lines'),
     )
     .option(
       '--request-id <id>',
@@ -230,6 +233,7 @@ export const sendCommand = commanderCommand((io) =>
     })
     .action(async (words: string[], flags: SendFlags) => {
       if (flags.topic !== undefined) checkNotEmpty('--topic', flags.topic);
+      if (flags.bestEffort && flags.to === undefined) throw new UsageError('--best-effort requires --to');
       if (flags.file !== undefined) {
         if (words.length > 0) throw new UsageError('--file replaces the message text; specify only one of them');
         return sendMessage(await readBinaryPayload(flags.file, io), flags, io);
@@ -270,13 +274,21 @@ async function readBinaryPayload(path: string, io: Io): Promise<Uint8Array> {
 async function sendMessage(payload: string | Uint8Array, flags: SendFlags, io: Io): Promise<void> {
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
   const sent = (node: Node) =>
-    node.send(payload, { destination: flags.to, topic: flags.topic, requestId, ...toWaitOptions(flags.minReplicas) });
+    node.send(payload, {
+      destination: flags.to,
+      bestEffort: flags.bestEffort,
+      topic: flags.topic,
+      requestId,
+      ...toWaitOptions(flags.minReplicas),
+    });
   const response = await withNodeConnection(flags, (node) =>
     withSendProgress(sent(node), node, flags, io).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
   );
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, response));
   else if (flags.to)
-    io.out(`sent to ${escapeName(flags.to)} as a private message from ${escapeName(response.origin)}\n`);
+    io.out(
+      `sent to ${escapeName(flags.to)} as a ${flags.bestEffort ? 'best-effort' : 'private'} message from ${escapeName(response.origin)}\n`,
+    );
   else
     io.out(
       `published as ${response.id === 0 ? 'a simple message' : `rumor ${response.id}`} from ${escapeName(formatPublisher(response))}\n`,

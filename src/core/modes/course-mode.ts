@@ -177,8 +177,9 @@ export class CourseMode implements Mode {
 
   validate(packet: Packet): DropReason | undefined {
     if (isLinkPacket(packet)) return 'unknown-kind';
-    const hasAttributes = packet.kind === 'rumor' && !isPlainText(packet.content);
-    return hasAttributes || !hasValidOrigins(packet, hasNoEpoch) ? 'bad-epoch' : undefined;
+    const needsCluster =
+      packet.kind === 'rumor' ? !isPlainText(packet.content) : packet.kind === 'private' && packet.data !== undefined;
+    return needsCluster || !hasValidOrigins(packet, hasNoEpoch) ? 'bad-epoch' : undefined;
   }
 
   isValidOrigin(name: string): boolean {

@@ -5,11 +5,13 @@ import type { NodeComponents } from '../delivery/components.js';
 import type { LocalFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
 import { FileSharing } from '../files/files.js';
+import { type Content, createContent } from '../protocol/content.js';
 import type { Peer } from '../protocol/context.js';
-import { PeersterError } from '../protocol/errors.js';
+import { invalidRequest, PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
-import { validateMessageText } from '../protocol/validation.js';
+import { isValidName, validatePrivateContent } from '../protocol/validation.js';
 import { SearchFlooder, SearchRequestHandler } from '../search/search-requests.js';
 import { MatchIndex, SearchManager } from '../search/searches.js';
 import { PrivateMessenger } from '../unicast/private-messages.js';
@@ -63,16 +65,46 @@ export class UnicastServices {
   /**
    * Sends a private message to one node. Call `findRoute` first if the node may have no route to the destination.
    *
+   * @param message A text, or the result of `createContent`.
    * @returns The position of the message in the log.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG, NO_ROUTE or CLOSED, DISK_FAILED if the disk is full,
-   *   or BACKLOG_FULL unless `hasRoomFor` the destination.
+   *   INVALID_REQUEST for a topic, INVALID_STATE for bytes outside a cluster, or BACKLOG_FULL unless `hasRoomFor` the destination.
    */
-  sendPrivate(text: string, destination: string): number {
-    this.node.checkAccepting();
-    validateMessageText(text);
+  sendPrivate(message: string | Content, destination: string): number {
+    const content = this.checkMessage(message);
     this.parts.rumors.log.checkDiskSpace();
     const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
-    return this.privateMessages.send(text, resolved);
+    return this.privateMessages.send(content, resolved);
+  }
+
+  /**
+   * Sends a private message once and without logging it. A message without a route or room causes a `dropped` event.
+   *
+   * @param message A text, or the result of `createContent`.
+   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or CLOSED, INVALID_REQUEST for a topic or an invalid
+   *   name, or INVALID_STATE for bytes outside a cluster and in simple mode.
+   */
+  sendBestEffort(message: string | Content, destination: string): void {
+    const content = this.checkMessage(message);
+    if (!isValidName(destination))
+      throw invalidRequest(
+        `a best-effort message requires a destination: specify a node name of 1 to ${LIMITS.nameBytes} bytes`,
+      );
+    if (this.node.simple)
+      throw new PeersterError(
+        'INVALID_STATE',
+        'private messages are not available in simple mode; start the node without --simple',
+      );
+    const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
+    this.privateMessages.sendBestEffort(content, resolved);
+  }
+
+  private checkMessage(message: string | Content): Content {
+    const content = typeof message === 'string' ? createContent(message) : message;
+    this.node.checkAccepting();
+    validatePrivateContent(content);
+    this.parts.mode.checkContent?.(content);
+    return content;
   }
 
   /** The searches that this node has started. Throws INVALID_STATE in simple mode. */

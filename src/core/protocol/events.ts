@@ -81,7 +81,13 @@ export type GapReason = (typeof GAP_REASONS)[number];
 /** An event that a node emits for logging, metrics and WatchEvents. */
 export type NodeEvent =
   /** The node accepted a message from a client. `destination` is set for a private message. */
-  | { readonly kind: 'client'; readonly content: Content; readonly destination: string | undefined }
+  | {
+      readonly kind: 'client';
+      readonly content: Content;
+      readonly destination: string | undefined;
+      /** Set only for a best-effort message. Its `private` and `dropped` events have this ID in `message.id`. */
+      readonly bestEffortId?: number;
+    }
   | { readonly kind: 'simple'; readonly message: SimpleMessage; readonly from: Peer }
   /**
    * A rumor arrived. `isNew` is true if the node accepted the rumor. With a strategy that handles rumors in any order,
@@ -95,7 +101,7 @@ export type NodeEvent =
   /** The node flipped the coin after an acknowledgment or a timeout. On heads, `to` is the rumor's next recipient. */
   | { readonly kind: 'coin'; readonly heads: boolean; readonly rumor: Rumor; readonly to: Peer | undefined }
   | { readonly kind: 'in-sync'; readonly with: Peer }
-  /** A private message addressed to this node arrived. */
+  /** A private message addressed to this node arrived. `from` is `NO_PEER` if the node sent it to itself. */
   | { readonly kind: 'private'; readonly message: PrivateMessage; readonly from: Peer }
   /** A newer rumor updated the route to its origin. Packets for that origin now go to `nextHop`. */
   | { readonly kind: 'route'; readonly rumor: Rumor; readonly nextHop: Peer }
@@ -156,7 +162,7 @@ export type NodeEvent =
    * met, to the member that keeps the name.
    */
   | { readonly kind: 'join-refused'; readonly reason: JoinRefusalReason; readonly address: string }
-  /** A datagram or packet was dropped. */
+  /** A datagram or packet was dropped. `from` is `NO_PEER` for a best-effort message that the node could not send. */
   | {
       readonly kind: 'dropped';
       readonly reason: DropReason;
@@ -164,6 +170,8 @@ export type NodeEvent =
       readonly bytes: number;
       /** The datagram's cluster header, if it caused the drop. */
       readonly header?: ClusterHeader;
+      /** The dropped packet, if it is a best-effort message. */
+      readonly message?: PrivateMessage;
     };
 
 export type EventKind = NodeEvent['kind'];

@@ -253,6 +253,10 @@ export const LIMITS = {
   queuedEvents: 1_024,
   /** Approximate maximum size of the events that are queued for a slow WatchEvents client, in bytes. */
   queuedEventBytes: 1_048_576,
+  /** Maximum number of best-effort messages that are queued for a slow watcher. Further messages are dropped (`busy`). */
+  queuedBestEffortMessages: 4_096,
+  /** Maximum size of the payloads of the best-effort messages that are queued for a slow watcher, in bytes. */
+  queuedBestEffortBytes: 1_048_576,
   /** Maximum number of changes that are queued for a slow WatchMembers client. A new snapshot then replaces them. */
   queuedMemberChanges: 1_024,
   /**

@@ -3,7 +3,7 @@
 // Packets are immutable, because one object may be sent to many peers and, in an emulated network, shared by many
 // nodes. Create packets with the factory functions in this file.
 
-import { type Content, createContent, isSameContent } from './content.js';
+import { type Content, createContent, isSameContent, NO_ATTRIBUTES, wrapContent } from './content.js';
 import { LIMITS } from './limits.js';
 import type { LinkPacket } from './link-packet.js';
 import type { MemberUpdate } from './member.js';
@@ -353,9 +353,14 @@ export interface PrivateMessage extends Routed {
   readonly origin: string;
   /** A random ID with which Peerster nodes detect duplicates. Nodes of the EPFL course (CS-438) always use 0. */
   readonly id: number;
+  /** The payload of a text message. Empty for a binary message. */
   readonly text: string;
   readonly destination: string;
   readonly hopLimit: number;
+  /** The payload of a binary message, which requires a cluster. The bytes must not be modified. */
+  readonly data?: Uint8Array | undefined;
+  /** True if no node may retransmit, deduplicate or store the message. Its ID then serves only to trace it. */
+  readonly bestEffort?: boolean | undefined;
 }
 
 /** A routed request for the file block with the given hash. */
@@ -648,11 +653,24 @@ export function strategyMessage(strategy: number, content: Uint8Array, greeting?
 export function privateMessage(
   origin: string,
   id: number,
-  text: string,
+  payload: string | Uint8Array,
   destination: string,
   hopLimit: number,
 ): PrivateMessage {
-  return { kind: 'private', origin, id, text, destination, hopLimit };
+  return typeof payload === 'string'
+    ? { kind: 'private', origin, id, text: payload, destination, hopLimit }
+    : { kind: 'private', origin, id, text: '', destination, hopLimit, data: payload };
+}
+
+export function privateContentOf({ text, data }: PrivateMessage): Content {
+  return wrapContent(data ?? text, NO_ATTRIBUTES);
+}
+
+export function isBestEffort(packet: {
+  readonly kind: string;
+  readonly bestEffort?: boolean | undefined;
+}): packet is PrivateMessage & { readonly bestEffort: true } {
+  return packet.bestEffort === true;
 }
 
 export function dataRequest(

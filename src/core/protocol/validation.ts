@@ -232,6 +232,15 @@ export function validateAttributes(content: Content): void {
   for (const name of ATTRIBUTE_NAMES) validateAttribute(name, content.attributes[name]);
 }
 
+/** Validates the content of a private message. Throws like `validatePayload`, or INVALID_REQUEST for a topic. */
+export function validatePrivateContent(content: Content): void {
+  if (ATTRIBUTE_NAMES.some((name) => content.attributes[name] !== ''))
+    throw invalidRequest(
+      'a private message cannot have a topic; remove the topic, or publish the message to all nodes',
+    );
+  validatePayload(content);
+}
+
 /** Validates a text or binary payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG. */
 export function validatePayload({ payload }: Content): void {
   if (typeof payload === 'string') return validateMessageText(payload);

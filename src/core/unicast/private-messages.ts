@@ -1,14 +1,17 @@
 // Private messages (docs/reference/protocol.md, M). A private message is routed hop by hop to one node. Between
 // Peerster nodes, route repair retransmits it. The sender and the recipient both append the message to their logs.
+//
+// A best-effort message (M9) is sent once and is in no log. Readers receive it through the `private` event.
 
 import { fingerprint } from '../hashing/fingerprint.js';
-import { createContent } from '../protocol/content.js';
+import { type Content, contentKey } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MemberState } from '../protocol/member.js';
-import { type PrivateMessage, privateMessage } from '../protocol/packet.js';
+import { isBestEffort, type PrivateMessage, privateContentOf, privateMessage } from '../protocol/packet.js';
+import { NO_PEER } from '../protocol/peer.js';
 import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import type { DurableLog, MessageLog } from '../rumors/log.js';
@@ -18,6 +21,8 @@ interface MessageRouter {
   hasRoomFor(destination: string): boolean;
   /** Sends a message of this node as soon as `log` has persisted it. */
   sendMessage(message: PrivateMessage, log: DurableLog | undefined): void;
+  /** Sends a best-effort message of this node. Returns the reason if the message was dropped. */
+  sendBestEffort(message: PrivateMessage): DropReason | undefined;
   /** Returns whether a route to `destination` is known. */
   hasRoute(destination: string): boolean;
   /** Returns the state of a member, or undefined if `destination` is not a member. */
@@ -41,18 +46,33 @@ export class PrivateMessenger {
    * if the destination is a member that has failed or left. Throws BACKLOG_FULL if too many earlier messages are
    * unacknowledged.
    */
-  send(text: string, destination: string): number {
+  send(content: Content, destination: string): number {
     const { outbox, name } = this.context;
-    if (outbox.wants('client')) outbox.emit({ kind: 'client', content: createContent(text), destination });
-    this.idRandom ??= this.context.secureRandom('private');
-    const id = 1 + this.idRandom.below(MAX_ID);
+    if (outbox.wants('client')) outbox.emit({ kind: 'client', content, destination });
+    const id = this.newId();
     const state = this.router.memberStateOf(destination);
     if (state === 'failed' || state === 'left' || !this.router.hasRoute(destination))
       throw noRoute(destination, name, state);
     if (!this.router.hasRoomFor(destination)) throw privateBacklogError(destination);
-    const position = this.record(name, text, destination, undefined);
-    this.router.sendMessage(privateMessage(name, id, text, destination, this.settings.hopLimit), this.log.durable);
+    const position = this.record(name, content, destination, undefined);
+    this.router.sendMessage(
+      privateMessage(name, id, content.payload, destination, this.settings.hopLimit),
+      this.log.durable,
+    );
     return position;
+  }
+
+  /** Sends a best-effort message, or drops it. A message to this node itself arrives at once, as on a loopback device. */
+  sendBestEffort(content: Content, destination: string): void {
+    const { outbox, name } = this.context;
+    const id = this.newId();
+    if (outbox.wants('client')) outbox.emit({ kind: 'client', content, destination, bestEffortId: id });
+    const message = {
+      ...privateMessage(name, id, content.payload, destination, this.settings.hopLimit),
+      bestEffort: true,
+    };
+    const reason = destination === name ? this.receive(message, NO_PEER) : this.router.sendBestEffort(message);
+    if (reason !== undefined) outbox.emit({ kind: 'dropped', reason, from: NO_PEER, bytes: 0, message });
   }
 
   /**
@@ -60,15 +80,19 @@ export class PrivateMessenger {
    */
   receive(message: PrivateMessage, from: Peer): DropReason | undefined {
     const { outbox, name } = this.context;
-    this.duplicates ??= new DuplicateFilter();
-    if (this.duplicates.isDuplicate(message)) return 'duplicate';
+    if (!isBestEffort(message) && (this.duplicates ??= new DuplicateFilter()).isDuplicate(message)) return 'duplicate';
     if (outbox.wants('private')) outbox.emit({ kind: 'private', message, from });
-    this.record(message.origin, message.text, name, from);
+    if (!isBestEffort(message)) this.record(message.origin, privateContentOf(message), name, from);
     return undefined;
   }
 
-  private record(origin: string, text: string, destination: string, via: Peer | undefined): number {
-    const message = { kind: 'private', origin, content: createContent(text), destination } as const;
+  private newId(): number {
+    this.idRandom ??= this.context.secureRandom('private');
+    return 1 + this.idRandom.below(MAX_ID);
+  }
+
+  private record(origin: string, content: Content, destination: string, via: Peer | undefined): number {
+    const message = { kind: 'private', origin, content, destination } as const;
     return this.log.append({ kind: 'message', message, receivedFrom: via, at: this.context.now });
   }
 }
@@ -113,9 +137,10 @@ export class DuplicateFilter {
   private readonly seen = new Set<number>();
 
   /** Returns whether a message was received recently, and records the message if it was not. */
-  isDuplicate({ origin, id, text }: PrivateMessage): boolean {
+  isDuplicate(message: PrivateMessage): boolean {
+    const { origin, id } = message;
     if (id === 0) return false;
-    const key = fingerprint(`${id}:${origin}:${text}`);
+    const key = fingerprint(`${id}:${origin}:${contentKey(privateContentOf(message))}`);
     if (this.seen.has(key)) return true;
     this.seen.add(key);
     if (this.seen.size > LIMITS.privateMessageIds) this.seen.delete(this.seen.keys().next().value as number);

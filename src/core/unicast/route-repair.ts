@@ -20,6 +20,10 @@
 // Downloads retransmit their own requests, so only one data packet per destination is acknowledged at a time, and at
 // most one per `ackTimeout`.
 //
+// A best-effort message is never held. One message per timeout and destination asks for an acknowledgment, and a
+// failure starts a discovery for the later messages. Routes to members need no such check, because the member graph
+// repairs them.
+//
 // Invariants:
 // 1. A held packet has a deadline, or is waiting for the disk or for the discovery of its destination.
 // 2. A packet is sent at most `MAX_ATTEMPTS` times, apart from refused attempts. Retransmitted private messages keep
@@ -42,6 +46,7 @@ import type { MemberState } from '../protocol/member.js';
 import {
   Capability,
   detachBlocks,
+  isBestEffort,
   type PrivateMessage,
   type RouteAck,
   RouteOutcome,
@@ -115,6 +120,14 @@ interface Discovery {
   readonly onEnd: (() => void)[];
 }
 
+/** The acknowledgment that a best-effort message has asked for. The timer fires when the next check may begin. */
+interface RouteCheck extends Timer {
+  readonly destination: string;
+  readonly ackId: number;
+  readonly sentAt: number;
+  isAnswered: boolean;
+}
+
 /** The two neighbors between which this node has relayed a packet that awaits its acknowledgment. */
 interface RelayedPacket {
   readonly from: Peer;
@@ -149,6 +162,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private readonly discoveries = new Map<string, Discovery>();
   /** Time of the last data packet that asked for an acknowledgment, by destination, in milliseconds. */
   private readonly probedAt = new Map<string, number>();
+  private readonly routeChecks = new Map<string, RouteCheck>();
   /** The last measured round-trip time to each destination, in milliseconds. */
   private readonly roundTrips = new Map<string, number>();
   /** The private messages that were passed to nodes without this extension, which cannot detect duplicates. */
@@ -206,6 +220,50 @@ export class RouteRepair implements PacketRouter, Timer {
     });
   }
 
+  /** Sends a best-effort message of this node once. Returns the reason if the message was dropped. */
+  sendBestEffort(message: PrivateMessage): DropReason | undefined {
+    const { destination } = message;
+    const routed = this.routes.nextHop(destination);
+    const isUsable = routed !== undefined && !this.isUnconfirmed(routed);
+    if (!isUsable && !this.routes.hasDeparted(destination)) this.discover(destination, 'no-route', true);
+    const ackId = isUsable && this.supportsRepair(routed) ? this.beginRouteCheck(destination) : 0;
+    const packet = { ...message, hopLimit: this.routes.hopLimit };
+    const nextHop = routed ?? this.findNeighbor(destination);
+    return dropReasonOf(this.router.send(packet, nextHop, ackId, this.routes.pathTo(destination)));
+  }
+
+  /** Returns the validated neighbor that has announced a name. It can be reached before a route is known. */
+  private findNeighbor(name: string): Peer | undefined {
+    const { peers } = this.parts;
+    for (const peer of peers.validated) if (peers.find(peer)?.name === name) return peer;
+    return undefined;
+  }
+
+  /** Returns the acknowledgment ID for a best-effort message, or 0 if its route needs no check at the moment. */
+  private beginRouteCheck(destination: string): number {
+    const { routeChecks } = this;
+    if (this.memberStateOf(destination) !== undefined || routeChecks.size >= LIMITS.returnRoutes) return 0;
+    if (routeChecks.has(destination) || this.discoveries.has(destination)) return 0;
+    const { now, timers } = this.parts.context;
+    const fire = (): void => {
+      routeChecks.delete(destination);
+      if (!check.isAnswered) this.discover(destination, 'no-ack', true);
+    };
+    const check: RouteCheck = { destination, ackId: this.newId(), sentAt: now, isAnswered: false, fire };
+    routeChecks.set(destination, check);
+    timers.arm(check, now + Math.ceil(this.timeoutFor(destination)));
+    return check.ackId;
+  }
+
+  private endRouteCheck(ackId: number, outcome: number): void {
+    for (const check of this.routeChecks.values()) {
+      if (check.ackId !== ackId || check.isAnswered) continue;
+      check.isAnswered = true;
+      if (outcome !== RouteOutcome.delivered) this.discover(check.destination, failureOf(outcome), true);
+      else setBounded(this.roundTrips, check.destination, this.parts.context.now - check.sentAt, LIMITS.returnRoutes);
+    }
+  }
+
   /** Sends a packet that this node created, or holds it until a route is found. */
   send(packet: UnicastPacket): DropReason | undefined {
     const { hopLimit } = this.routes;
@@ -227,6 +285,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const isOwn = packet.origin === context.name;
     // A packet in this node's name would be mistaken for a request from its user and bypass the amplification limit.
     if (isOwn && nextHop !== undefined && peers.isUnvalidated(nextHop)) return 'duplicate';
+    if (isBestEffort(packet)) return this.relayBestEffort(packet, route?.ackId ?? 0, path, from, nextHop);
     if (route?.ackId) return this.relay(packet, route.ackId, path, from, nextHop);
     // Two members whose views differ may each route through the other. Do not let a packet bounce between them.
     if (nextHop === from && isData(packet) && this.memberStateOf(packet.destination) !== undefined) return 'loop';
@@ -248,7 +307,7 @@ export class RouteRepair implements PacketRouter, Timer {
       this.sendAck(id, outcome, relayed.from);
     }
     const held = this.heldByAckId.get(id);
-    if (held === undefined) return;
+    if (held === undefined) return this.endRouteCheck(id, outcome);
     if (outcome === RouteOutcome.queued) return this.restartTimeouts(held, 'queued');
     if (outcome !== RouteOutcome.delivered) return this.onRejected(held, id, outcome);
     if (held.sentAt !== undefined) {
@@ -330,6 +389,25 @@ export class RouteRepair implements PacketRouter, Timer {
     this.sendAck(ackId, RouteOutcome.delivered, from);
     if (packet.kind === 'private' && this.handedOver.isDuplicate(packet)) return 'duplicate';
     return dropReasonOf(this.router.send(packet, nextHop));
+  }
+
+  /** Forwards every copy of a best-effort message, and takes part in the route check if `ackId` is not 0. */
+  private relayBestEffort(
+    message: PrivateMessage,
+    ackId: number,
+    path: number,
+    from: Peer,
+    nextHop: Peer | undefined,
+  ): DropReason | undefined {
+    const reason = nextHop === from ? 'loop' : dropReasonOf(this.routerFor(from).send(message, nextHop, ackId, path));
+    if (ackId === 0) return reason;
+    if (reason === 'loop') return this.reject(ackId, RouteOutcome.loop, from);
+    if (reason === 'hop-limit') return this.reject(ackId, RouteOutcome.hopLimit, from);
+    if (nextHop === undefined) return this.reject(ackId, RouteOutcome.noRoute, from);
+    // A congested route is not broken, so it must not cause a discovery.
+    if (reason === 'busy' || !this.supportsRepair(nextHop)) this.sendAck(ackId, RouteOutcome.delivered, from);
+    else setBounded(this.relayed, ackId, { from, to: nextHop }, LIMITS.routePaths);
+    return reason;
   }
 
   /** Passes a relayed packet to the next link, unless that link still has an earlier attempt. */

@@ -4,13 +4,21 @@
 import type { PacketQueues, Peer, QueuedPacket } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Capability, dataRequest, splitReply, type UnicastPacket } from '../protocol/packet.js';
+import {
+  Capability,
+  dataRequest,
+  isBestEffort,
+  privateMessage,
+  splitReply,
+  type UnicastPacket,
+} from '../protocol/packet.js';
 
 /** The packet's entry in the queue of its link, or the reason why the packet was dropped. */
 export type SendResult = QueuedPacket | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'>;
 
 interface PeerCapabilities {
   hasCapability(peer: Peer, capability: number): boolean;
+  areCapabilitiesKnown(peer: Peer): boolean;
 }
 
 /**
@@ -38,7 +46,10 @@ export class Router {
     const hopLimit = Math.min(packet.hopLimit, this.maxHops) - 1;
     const hasHeader = (ackId !== 0 || path !== 0) && this.peers.hasCapability(nextHop, Capability.routes);
     const copy = { ...withoutHopFields(packet), hopLimit, ...(hasHeader && { route: { ackId, path } }) };
-    const parts = this.peers.hasCapability(nextHop, Capability.bundles) ? [copy] : toCoursePackets(copy);
+    // A Peerster node that has not announced its capabilities yet would otherwise log a best-effort message.
+    const mayBePeerster = isBestEffort(packet) && !this.peers.areCapabilitiesKnown(nextHop);
+    const parts =
+      mayBePeerster || this.peers.hasCapability(nextHop, Capability.bundles) ? [copy] : toCoursePackets(copy);
     return parts.map((part) => this.queues.enqueue(part, nextHop) ?? 'busy')[0] ?? 'no-route';
   }
 }
@@ -53,14 +64,14 @@ function withoutHopFields({
 }
 
 /**
- * Returns the packets that a course node receives instead of a packet. They have one block each, no private message ID,
- * and no search results for files larger than 2 MiB. Blocks beyond the protocol limit are discarded.
+ * Returns the packets that a course node receives instead of a packet. They have one block each, no private message ID
+ * or best-effort flag, and no search results for files larger than 2 MiB. Blocks beyond the protocol limit are discarded.
  */
 function toCoursePackets(packet: UnicastPacket): readonly UnicastPacket[] {
   const { origin, destination, hopLimit } = packet;
   switch (packet.kind) {
     case 'private':
-      return [{ ...packet, id: 0 }];
+      return [privateMessage(origin, 0, packet.data ?? packet.text, destination, hopLimit)];
     case 'dataRequest':
       return [packet.hashValue, ...packet.more.slice(0, LIMITS.blocksPerRequest - 1)].map((hash) =>
         dataRequest(origin, destination, hopLimit, hash),

@@ -1,4 +1,5 @@
-import { validateMessageText } from '../../core/protocol/validation.js';
+import type { Content } from '../../core/protocol/content.js';
+import { validatePrivateContent } from '../../core/protocol/validation.js';
 import type { NodeControl } from './node-control.js';
 
 /**
@@ -6,14 +7,14 @@ import type { NodeControl } from './node-control.js';
  * route was found, because `sendPrivate` reports a missing route. In an emulated network, virtual time advances during
  * the wait.
  *
- * @throws INVALID_TEXT, TEXT_TOO_LONG, CLOSED, or the abort reason of the signal.
+ * @throws INVALID_TEXT, TEXT_TOO_LONG, INVALID_REQUEST, CLOSED, or the abort reason of the signal.
  */
 export async function awaitRoute(
   control: Pick<NodeControl, 'clock' | 'closing' | 'command' | 'query'>,
-  { text, destination }: { readonly text: string; readonly destination: string },
+  { content, destination }: { readonly content: Content; readonly destination: string },
   signal?: AbortSignal,
 ): Promise<void> {
-  validateMessageText(text);
+  validatePrivateContent(content);
   if (control.query(({ routes }) => routes.nextHop(destination)) !== undefined) return;
   const aborted = AbortSignal.any(signal === undefined ? [control.closing] : [control.closing, signal]);
   aborted.throwIfAborted();

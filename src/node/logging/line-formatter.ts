@@ -3,7 +3,6 @@
 // line-reader.ts parses them.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { textOf } from '../../core/protocol/content.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
@@ -65,7 +64,7 @@ const FORMATS: {
   client: (event, lines) =>
     event.destination === undefined
       ? formatLine('CLIENT MESSAGE', formatPayload(event.content.payload)) + lines.peerList()
-      : formatLine(`CLIENT MESSAGE ${textOf(event)} dest ${escapeName(event.destination)}`),
+      : formatLine(`CLIENT MESSAGE ${formatPayload(event.content.payload)} dest ${escapeName(event.destination)}`),
   simple: ({ from, message: { originalName, contents } }, lines) =>
     formatLine(`SIMPLE MESSAGE origin ${escapeName(originalName)} from ${lines.address(from)} contents`, contents) +
     lines.peerList(),
@@ -84,8 +83,8 @@ const FORMATS: {
     rumor.kind === 'routeRumor'
       ? ''
       : formatLine(`DSDV ${escapeName(nodeNameOf(rumor.origin))} ${lines.address(nextHop)}`),
-  private: ({ message: { origin, hopLimit, text } }) =>
-    formatLine(`PRIVATE origin ${escapeName(origin)} hop-limit ${hopLimit} contents`, text),
+  private: ({ message: { origin, hopLimit, text, data } }) =>
+    formatLine(`PRIVATE origin ${escapeName(origin)} hop-limit ${hopLimit} contents`, formatPayload(data ?? text)),
   downloading: ({ file, chunk, from }) =>
     formatLine(
       `DOWNLOADING ${chunk === 0 ? `metafile of ${escapeName(file)}` : `${escapeName(file)} chunk ${chunk}`} from ${escapeName(from)}`,

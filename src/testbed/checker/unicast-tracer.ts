@@ -5,6 +5,8 @@
 // its transit time and from the changes to nodes and links in the meantime. The tracer does not depend on how nodes
 // route, acknowledge or retransmit packets, so it also works for external nodes.
 //
+// Best-effort messages are not recorded, because nothing waits for them and their loss needs no explanation.
+//
 // Invariants:
 // 1. Every collection has a fixed limit, and all collections stay empty in a network without unicast traffic.
 // 2. The hops of a packet are unique by sender, receiver and hop limit. A retransmission replaces the hops that
@@ -12,7 +14,8 @@
 
 import { setBounded } from '../../core/collections.js';
 import { toHex } from '../../core/hashing/hash.js';
-import type { DataReply, DataRequest, PrivateMessage } from '../../core/protocol/packet.js';
+import { type DataReply, type DataRequest, isBestEffort, type PrivateMessage } from '../../core/protocol/packet.js';
+import { formatPayload } from '../../text/payload.js';
 import { decode, type WirePacket } from '../../wire/codec.js';
 import { type Fragment, Reassembler } from '../../wire/fragments.js';
 import type { Engine } from '../engines/engine.js';
@@ -48,6 +51,7 @@ export interface Hop {
 export interface TracedMessage {
   readonly origin: string;
   readonly destination: string;
+  /** The text, or a summary of a binary payload. */
   readonly text: string;
   /** The idempotency key of the SendMessage call, or an empty string. */
   readonly requestId: string;
@@ -165,6 +169,7 @@ export class UnicastTracer implements NetworkObserver {
 
   private onHop(at: number, from: number, to: number, delay: number, packet: WirePacket | undefined): void {
     if (packet?.kind !== 'private' && packet?.kind !== 'dataRequest' && packet?.kind !== 'dataReply') return;
+    if (isBestEffort(packet)) return;
     const hop: Hop = {
       from,
       to,
@@ -223,9 +228,10 @@ export class UnicastTracer implements NetworkObserver {
   }
 
   private onMessage(packet: PrivateMessage, hop: Hop): void {
-    const { origin, destination, text, id } = packet;
+    const { origin, destination, id } = packet;
+    const text = formatPayload(packet.data ?? packet.text);
     const message =
-      this.findMessage(packet, hop) ??
+      this.findMessage({ ...packet, text }, hop) ??
       this.addMessage({ origin, destination, text, requestId: '', id, hops: [], previous: [] });
     message.id ||= id;
     const isDelivered = ({ to, fate }: Hop) =>

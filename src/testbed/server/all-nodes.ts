@@ -9,6 +9,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { createNotices, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
+import { BestEffortCounter } from '../../api/best-effort-counter.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { toEntryFilter } from '../../api/messages/log-messages.js';
@@ -194,6 +195,7 @@ class AllNodesWatch {
    */
   private readonly streamControllers = new Set<AbortController>();
   private hasEnded = false;
+  private counter: BestEffortCounter | undefined;
   /** Nodes whose first response must arrive before the subscription is confirmed. */
   private readonly starting = new Set<number>();
 
@@ -210,6 +212,7 @@ class AllNodesWatch {
     const { signal } = this.call;
     const { engine, closing } = this.hosted;
     const wake = (): void => this.waiter.wake();
+    this.counter = BestEffortCounter.open(this.request.watchId);
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
@@ -242,6 +245,7 @@ class AllNodesWatch {
     } finally {
       stop();
       this.hasEnded = true;
+      this.counter.close();
       for (const controller of this.streamControllers) controller.abort();
       for (const each of [signal, closing]) each.removeEventListener('abort', wake);
       for (const { onConsumed: taken } of this.queue.splice(0)) taken();
@@ -291,7 +295,8 @@ class AllNodesWatch {
    * Reports whether a message is new, meaning that the node accepted it after the watch found the node unavailable.
    * Always true if the node was never unavailable.
    */
-  private isNewAt(node: string, { acceptTime, kind }: api.NodeMessage): boolean {
+  private isNewAt(node: string, { acceptTime, kind, bestEffort }: api.NodeMessage): boolean {
+    if (bestEffort) return true;
     return kind === api.MessageKind.MESSAGE_KIND_RESET || this.tokens.ageOf(node, fromTimestamp(acceptTime)) >= 0;
   }
 
@@ -367,11 +372,15 @@ class AllNodesWatch {
     const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
-    for await (const response of client.watchRumors({ ...this.request, ...start, ignoreFullDisk: true })) {
+    // An emulated node counts its best-effort messages itself, so that the clock stops at the instant of their arrival.
+    const watchId = engine.time.isVirtual ? this.request.watchId : '';
+    for await (const response of client.watchRumors({ ...this.request, ...start, watchId, ignoreFullDisk: true })) {
       const hasJoinedLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
       // Return so that the stream is reopened.
       if (signal.aborted || hasJoinedLate) return;
+      if (watchId === '' && response.event?.$case === 'batch')
+        this.counter?.add(response.event.value.messages.filter(({ bestEffort }) => bestEffort).length);
       await this.enqueue(node, name, response);
     }
   }
@@ -437,7 +446,8 @@ async function awaitMessage(
  * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
  * evaluation scans only the entries that were added since the previous one.
  */
-function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
+function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest): () => boolean {
+  const { pageToken, filter } = poll;
   const tokens = parseResumeTokens(pageToken, engine);
   // Outside a cluster, the watch that accompanies this call refuses a topic.
   const wanted = toEntryFilter(filter, true);
@@ -464,16 +474,21 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
     });
   let hasMessage = false;
   // Remember a positive result, because later evaluations skip the entries that were already scanned.
-  return () => (hasMessage ||= hasMore());
+  return () => (hasMessage ||= BestEffortCounter.hasUnread(poll) || hasMore());
 }
 
 async function awaitBatch(
   hosted: WatchedNetwork,
-  { pageToken, filter }: api.ListMessagesRequest,
+  poll: api.ListMessagesRequest,
   call: CallContext,
   limit: number,
 ): Promise<boolean> {
+  if (BestEffortCounter.hasUnread(poll)) return true;
+  const { pageToken, filter } = poll;
   const controller = new AbortController();
+  const stopListening = BestEffortCounter.onChange(poll, () => {
+    if (BestEffortCounter.hasUnread(poll)) controller.abort();
+  });
   const cancelTimer = SYSTEM_CLOCK.after(limit, () => controller.abort());
   const signal = AbortSignal.any([call.signal, controller.signal]);
   const request = api.WatchRumorsRequest.fromPartial({
@@ -484,8 +499,9 @@ async function awaitBatch(
   try {
     for await (const { event } of new AllNodesWatch(hosted, request, { ...call, signal }).responses())
       if (event?.$case === 'batch') return true;
-    return false;
+    return BestEffortCounter.hasUnread(poll);
   } finally {
+    stopListening();
     cancelTimer();
   }
 }

@@ -136,6 +136,12 @@ function createMessageSender(
         'UNSUPPORTED',
         (term) => `${node.name} is an external program and cannot wait for replicas; omit ${term('min_replicas')}`,
       );
+    if (request.bestEffort)
+      throw apiError(
+        'UNSUPPORTED',
+        (term) =>
+          `${node.name} is an external program and has only one kind of private message; omit ${term('best_effort')}`,
+      );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
     return responses.getOrRun(requestId, fingerprint(content), () => publish(node, request, onPublish));

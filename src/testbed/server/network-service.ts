@@ -331,10 +331,11 @@ function withRouteAnnouncement(method: RpcMethod, networks: NetworkRegistry): Rp
   };
 }
 
-/** Returns the destination in a SendMessage request, or an empty string if the request cannot be decoded. */
+/** Returns the destination to which a SendMessage request awaits a route. Empty for a malformed or best-effort one. */
 function destinationOf(request: Uint8Array): string {
   try {
-    return SendMessageRequest.decode(request).destination;
+    const { destination, bestEffort } = SendMessageRequest.decode(request);
+    return bestEffort ? '' : destination;
   } catch {
     return '';
   }

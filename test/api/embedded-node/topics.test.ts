@@ -129,7 +129,7 @@ test('a node refuses invalid content and publishes nothing', async () => {
   await expect(client.send(new Uint8Array(8_193))).rejects.toThrow('too long: 8193 bytes');
   await expect(client.send('a', { topic: 'a.*' })).rejects.toThrow('invalid topic "a.*"');
   await expect(client.send('a', { topic: 'x'.repeat(256) })).rejects.toThrow('topic is too long');
-  await expect(client.send(NUL, { destination: 'Bob' })).rejects.toThrow('a private message cannot');
+  await expect(client.send(NUL, { destination: 'Bob', topic: 't' })).rejects.toThrow('a private message cannot');
   await expect(ann.send('a', { destination: 'Bob', topic: 't' })).rejects.toThrow('a private message cannot');
   await expect(client.rpc.sendMessage({ text: 'a', data: NUL })).rejects.toThrow('mutually exclusive');
   await expect(client.rpc.batchSendMessages({ texts: ['a'], data: [NUL] })).rejects.toThrow('mutually exclusive');

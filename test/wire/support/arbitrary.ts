@@ -126,6 +126,9 @@ const entry = fc.record({ origin: name, nextId: uint32, age: uint32, isWanted: f
 const tree = fc.array(entry, { maxLength: 20 }).map(treeStatus);
 
 const unicast = fc.oneof(
+  fc
+    .tuple(name, uint32, fc.oneof(text, bytes), name, uint32)
+    .map((fields) => ({ ...privateMessage(...fields), bestEffort: true })),
   fc.tuple(name, uint32, text, name, uint32).map((fields) => privateMessage(...fields)),
   fc.tuple(name, name, uint32, bytes).map((fields) => dataRequest(...fields)),
   fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),

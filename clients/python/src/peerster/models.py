@@ -486,7 +486,7 @@ class TraceEvent:
         time: Time of the event.
         peer: Address of the peer involved.
         origin: Origin of the message. For DOWNLOADING and FOUND, the node that has the file.
-        id: ID of the rumor.
+        id: ID of the rumor, or the random ID of a best-effort message.
         text: Payload of a text message.
         data: Payload of a binary message, otherwise None.
         topic: Topic of the message.
@@ -505,6 +505,7 @@ class TraceEvent:
         search_end_reason: For SEARCH_ENDED, the reason.
         gap: Skipped rumors. Set for ``GAP`` events.
         epoch: Epoch in which the rumor was published. None outside a cluster.
+        best_effort: For CLIENT, PRIVATE and DROPPED, true if the event is about a best-effort message.
     """
 
     kind: EventKind
@@ -530,6 +531,7 @@ class TraceEvent:
     search_id: int
     search_end_reason: SearchEndReason
     epoch: str | None
+    best_effort: bool = False
 
 
 @dataclass(frozen=True)

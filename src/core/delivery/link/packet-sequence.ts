@@ -4,6 +4,9 @@
 // in flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the
 // same number. The neighbor processes packets as they arrive, so a loss delays no other packet.
 //
+// A best-effort message is numbered only for congestion control, like a QUIC datagram (RFC 9221, section 5.2). It is
+// never sent again, and is dropped if the window has no room for it within `MAX_BEST_EFFORT_WAIT_MS`.
+//
 // Member records are frequent and urgent, so the neighbor reports them without waiting for a checkpoint.
 //
 // A sequence starts at a random number, so that the neighbor does not confuse it with a sequence from before a restart.
@@ -21,15 +24,23 @@ import {
   type DataReply,
   detachBlocks,
   type IdRange,
+  isBestEffort,
+  type PrivateMessage,
   sequenceOf,
   withSequence,
 } from '../../protocol/packet.js';
+import { NO_PEER } from '../../protocol/peer.js';
 import type { SecureRandom } from '../../protocol/random.js';
 import type { NodeComponents } from '../components.js';
 import { type SendWindow, TURN_BYTES } from './send-window.js';
 
 /** Minimum size that a packet counts as in the limits of the queues, which thus also bound the number of packets. */
 const MIN_QUEUED_BYTES = 1_024;
+/** Minimum part of the window that a best-effort message takes, in bytes. The initial window has room for 60. */
+const MIN_BEST_EFFORT_BYTES = 200;
+/** Limits on the best-effort messages that wait for the window. They absorb a burst, but do not outlast an outage. */
+const MAX_BEST_EFFORT_WAIT_MS = 250;
+const MAX_WAITING_BEST_EFFORT = 256;
 /** Number of losses after which the link gives up on a packet, because the path does not seem to carry it. */
 const MAX_LOSSES = 10;
 /** Number of earlier packets that the report for member records also covers, in case their reports were lost. */
@@ -42,6 +53,13 @@ const MAX_NUMBER = 2 ** 32 - 2;
 export interface SequencePool {
   readonly random: SecureRandom;
   queuedBytes: number;
+}
+
+/** The kinds of packets that have separate queues. */
+type QueueKind = BulkPacket['kind'] | 'bestEffort';
+
+export function queueKindOf(packet: BulkPacket): QueueKind {
+  return isBestEffort(packet) ? 'bestEffort' : packet.kind;
 }
 
 interface Queue {
@@ -71,6 +89,7 @@ class Entry implements QueuedPacket {
     readonly queue: Queue,
     public packet: BulkPacket,
     readonly bytes: number,
+    readonly queuedAt: number,
   ) {}
 
   /**
@@ -78,6 +97,7 @@ class Entry implements QueuedPacket {
    * and an answer about history would be out of date. Their requesters ask again.
    */
   get isRepeatable(): boolean {
+    if (isBestEffort(this.packet)) return false;
     return this.packet.kind === 'dataReply' ? this.packet.more.length === 0 : this.packet.kind !== 'history';
   }
 
@@ -102,7 +122,7 @@ export class PacketSequence {
   reportedAt = Number.NEGATIVE_INFINITY;
   /** Number of transmissions so far. It orders the packets and checkpoints that are sent at the same time. */
   transmissionCount = 0;
-  private readonly queues = new Map<BulkPacket['kind'], Queue>();
+  private readonly queues = new Map<QueueKind, Queue>();
   /** The packets that are in flight or lost, in ascending order of their numbers. */
   private readonly numbered = new Set<Entry>();
   private nextNumber: number;
@@ -121,7 +141,7 @@ export class PacketSequence {
   }
 
   /** Returns whether packets of a kind are waiting for the window. */
-  hasUnsent(kind: BulkPacket['kind']): boolean {
+  hasUnsent(kind: QueueKind): boolean {
     return (this.queues.get(kind)?.unsent.length ?? 0) > 0;
   }
 
@@ -156,8 +176,11 @@ export class PacketSequence {
 
   /** Queues a packet of `bytes` bytes, or returns undefined if there is no room. */
   add(packet: BulkPacket, bytes: number): Entry | undefined {
-    const { outbox } = this.parts.context;
-    const queue = this.queues.get(packet.kind) ?? { unsent: [], bytes: 0 };
+    const { outbox, now } = this.parts.context;
+    const kind = queueKindOf(packet);
+    if (kind === 'bestEffort') this.dropBestEffort();
+    const queue = this.queues.get(kind) ?? { unsent: [], bytes: 0 };
+    if (kind === 'bestEffort' && queue.unsent.length >= MAX_WAITING_BEST_EFFORT) return undefined;
     const earlier = packet.kind === 'dataReply' && this.findReply(packet, queue);
     if (earlier) return earlier;
     const limit = this.findExceededLimit(queue, bytes);
@@ -167,12 +190,23 @@ export class PacketSequence {
       return undefined;
     }
     // Each private message costs a datagram and an acknowledgment, so a window must not have room for hundreds of them.
-    const windowBytes = packet.kind === 'private' ? Math.max(bytes, MIN_QUEUED_BYTES) : bytes;
-    const entry = new Entry(this, queue, packet, windowBytes);
-    this.queues.set(packet.kind, queue);
+    const minBytes = kind === 'private' ? MIN_QUEUED_BYTES : kind === 'bestEffort' ? MIN_BEST_EFFORT_BYTES : 0;
+    const entry = new Entry(this, queue, packet, Math.max(bytes, minBytes), now);
+    this.queues.set(kind, queue);
     queue.unsent.push(entry);
     this.charge(entry, 1);
     return entry;
+  }
+
+  /** Drops the unsent best-effort messages that were queued before a time. By default, these have waited too long. */
+  dropBestEffort(queuedBefore = this.parts.context.now - MAX_BEST_EFFORT_WAIT_MS): void {
+    const unsent = this.queues.get('bestEffort')?.unsent;
+    while (unsent?.[0] !== undefined && unsent[0].queuedAt < queuedBefore) {
+      const entry = unsent.shift() as Entry;
+      const message = entry.packet as PrivateMessage;
+      this.end(entry);
+      this.parts.context.outbox.emit({ kind: 'dropped', reason: 'busy', from: NO_PEER, bytes: 0, message });
+    }
   }
 
   private findExceededLimit(queue: Queue, bytes: number): LimitName | undefined {
@@ -196,7 +230,7 @@ export class PacketSequence {
   }
 
   /** Gives one turn to the packets of a kind. Returns whether any were sent. */
-  sendTurn(kind: BulkPacket['kind']): boolean {
+  sendTurn(kind: QueueKind): boolean {
     const { window } = this;
     let total = 0;
     while (window.isOpen && total < TURN_BYTES) {
@@ -239,6 +273,7 @@ export class PacketSequence {
 
   /** Drops all packets, because the link is discarding its window. */
   close(): void {
+    this.dropBestEffort(Number.POSITIVE_INFINITY);
     const unsent = [...this.queues.values()].flatMap((queue) => queue.unsent);
     for (const entry of new Set([...this.numbered, ...unsent])) this.end(entry);
   }
@@ -265,7 +300,7 @@ export class PacketSequence {
     entry.endedAt = this.reportedAt;
     this.numbered.delete(entry);
     this.charge(entry, -1);
-    if (entry.queue.bytes === 0) this.queues.delete(entry.packet.kind);
+    if (entry.queue.bytes === 0) this.queues.delete(queueKindOf(entry.packet));
   }
 
   private charge({ queue, bytes }: Entry, sign: 1 | -1): void {

@@ -34,7 +34,7 @@ import { MAX_STATUS_ENTRIES } from '../../rumors/version-vector.js';
 import { type Gap, MAX_CHEAP_STATUS_BYTES, sendableRange } from '../statuses.js';
 import type { VectorComparison } from '../vector-comparison.js';
 import { type GapFilter, Link, type ProgressQuery, rumorSize } from './link.js';
-import { isRecordReport, PacketSequence } from './packet-sequence.js';
+import { isRecordReport, PacketSequence, queueKindOf } from './packet-sequence.js';
 import { type RumorListing, RumorSequence } from './rumor-sequence.js';
 import { SendWindow } from './send-window.js';
 
@@ -69,7 +69,7 @@ const QUICK_RECORD_PROBES = 5;
 const SILENCE_PROBES = 3;
 
 /** The kinds of traffic that take turns in the window. */
-const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply'] as const;
+const TURNS = ['rumors', 'private', 'searchReply', 'dataRequest', 'dataReply', 'bestEffort'] as const;
 
 interface UnansweredCheckpoint {
   readonly number: number;
@@ -314,7 +314,7 @@ export class PeersterLink extends Link implements Timer {
     if (packet.kind === 'dataReply' && packet.more.length > 0 && !allowsBatch)
       return splitReply(packet).map((part) => this.enqueue(part))[0];
     const queued = packets.add(packet, bytes);
-    if (!isBacklogged) packets.sendTurn(packet.kind);
+    if (!isBacklogged) packets.sendTurn(queueKindOf(packet));
     queued?.retain();
     return queued;
   }
@@ -362,6 +362,7 @@ export class PeersterLink extends Link implements Timer {
     if (traffic === undefined) return;
     const { window, rumors, query } = traffic;
     if (now >= this.findReleaseTime(traffic)) return this.deactivate(traffic);
+    traffic.packets.dropBestEffort();
     const sendAt = this.fillWindow(traffic);
     if (query !== undefined && this.isAnswerable(query, rumors)) this.sendQuery(query);
     if (now >= this.findProbeTime(traffic)) this.probe(traffic);
@@ -472,6 +473,8 @@ export class PeersterLink extends Link implements Timer {
     const last = unanswered.at(-1) ?? records;
     if (last?.sentAt === undefined) return Number.POSITIVE_INFINITY;
     const timeout = this.probeTimeout;
+    // A best-effort message cannot wait for a backoff, and only a report can open the window after an outage.
+    if (packets.hasUnsent('bestEffort')) return last.sentAt + timeout;
     const doublings = Math.max(0, probeCount - (records === undefined ? 0 : QUICK_RECORD_PROBES));
     return last.sentAt + Math.min(timeout * 2 ** doublings, Math.max(timeout, this.ackTimeout));
   }

@@ -630,6 +630,17 @@ export interface PrivateMessage {
   hopLimit?:
     | number
     | undefined;
+  /** The payload of a binary message, whose `text` is empty. Valid only in a cluster. This field is a Peerster extension. */
+  data?:
+    | Uint8Array
+    | undefined;
+  /**
+   * True if no node may retransmit, deduplicate or store the message. Not sent to peers that are known to lack the
+   * bundles capability. This field is a Peerster extension.
+   */
+  bestEffort?:
+    | boolean
+    | undefined;
   /**
    * The route repair fields. Sent only to peers that have announced the routes capability. This field is a Peerster
    * extension.
@@ -4081,6 +4092,8 @@ function createBasePrivateMessage(): PrivateMessage {
     text: undefined,
     destination: undefined,
     hopLimit: undefined,
+    data: undefined,
+    bestEffort: undefined,
     route: undefined,
   };
 }
@@ -4101,6 +4114,12 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     }
     if (message.hopLimit !== undefined) {
       writer.uint32(40).uint32(message.hopLimit);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(130).bytes(message.data);
+    }
+    if (message.bestEffort !== undefined) {
+      writer.uint32(136).bool(message.bestEffort);
     }
     if (message.route !== undefined) {
       RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
@@ -4161,6 +4180,22 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
             message.hopLimit = reader.uint32();
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.bestEffort = reader.bool();
+            continue;
+          }
           case 20: {
             if (tag !== 162) {
               break;
@@ -4192,6 +4227,12 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
         : isSet(object.hop_limit)
         ? globalThis.Number(object.hop_limit)
         : undefined,
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      bestEffort: isSet(object.bestEffort)
+        ? globalThis.Boolean(object.bestEffort)
+        : isSet(object.best_effort)
+        ? globalThis.Boolean(object.best_effort)
+        : undefined,
       route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
@@ -4213,6 +4254,12 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     if (message.hopLimit !== undefined) {
       obj.hopLimit = Math.round(message.hopLimit);
     }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.bestEffort !== undefined) {
+      obj.bestEffort = message.bestEffort;
+    }
     if (message.route !== undefined) {
       obj.route = RouteHeader.toJSON(message.route);
     }
@@ -4229,6 +4276,8 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     message.text = object.text ?? undefined;
     message.destination = object.destination ?? undefined;
     message.hopLimit = object.hopLimit ?? undefined;
+    message.data = object.data ?? undefined;
+    message.bestEffort = object.bestEffort ?? undefined;
     message.route = (object.route !== undefined && object.route !== null)
       ? RouteHeader.fromPartial(object.route)
       : undefined;

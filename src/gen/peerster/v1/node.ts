@@ -547,7 +547,7 @@ export enum EventKind {
   EVENT_KIND_PEER_REMOVED = 9,
   /** EVENT_KIND_COLLISION - The node received a rumor with a known origin and ID but a different payload. The node keeps the first rumor. */
   EVENT_KIND_COLLISION = 10,
-  /** EVENT_KIND_DROPPED - The node dropped an incoming packet. */
+  /** EVENT_KIND_DROPPED - The node dropped an incoming packet, or a best-effort message that it could not send. */
   EVENT_KIND_DROPPED = 11,
   /**
    * EVENT_KIND_RELEASED - The node accepted a buffered out-of-order rumor because the preceding rumors arrived. The rumor was reported
@@ -811,7 +811,10 @@ export interface NodeMessage {
   epoch?:
     | string
     | undefined;
-  /** True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0. */
+  /**
+   * True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
+   * and its `resume_token` marks the position that the watch has reached in the log.
+   */
   bestEffort: boolean;
 }
 
@@ -1044,10 +1047,7 @@ export interface SendMessageRequest {
    * Exactly one of `text` and `data` is required.
    */
   text: string;
-  /**
-   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-   * `destination`.
-   */
+  /** The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster. */
   data?:
     | Uint8Array
     | undefined;
@@ -1091,6 +1091,9 @@ export interface SendMessageRequest {
    * never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
    * message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
    * to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+   *
+   * A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
+   * private message, and so do the nodes behind it on the route.
    */
   bestEffort: boolean;
 }
@@ -1202,7 +1205,16 @@ export interface ListMessagesRequest {
    * expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
    * while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
    */
-  waitTimeout: Duration | undefined;
+  waitTimeout:
+    | Duration
+    | undefined;
+  /**
+   * Optional. The `watch_id` of a WatchRumors stream that the client is about to read. The wait then also ends, with a
+   * nonempty `next_page_token`, if that stream has ended or has more than `best_effort_count` best-effort messages.
+   */
+  watchId: string;
+  /** Optional. The number of best-effort messages that the client has read from the stream with `watch_id`. */
+  bestEffortCount: bigint;
 }
 
 /** Response message for NodeService.ListMessages. */
@@ -1263,7 +1275,14 @@ export interface WatchRumorsRequest {
    * Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
    * field if the caller cannot move to another node.
    */
-  ignoreFullDisk?: boolean | undefined;
+  ignoreFullDisk?:
+    | boolean
+    | undefined;
+  /**
+   * Optional. A random string of up to 64 characters that identifies this stream in `ListMessagesRequest.watch_id`. A
+   * client needs the ID only if it waits for best-effort messages with ListMessages. Use a new ID for each stream.
+   */
+  watchId: string;
 }
 
 /** Response message for NodeService.WatchRumors. */
@@ -1969,7 +1988,7 @@ export interface TraceEvent {
    * that has the file. For EVENT_KIND_MEMBER, this is the name of the member.
    */
   origin: string;
-  /** The rumor ID, or 0 if the event does not involve a rumor. */
+  /** The rumor ID, the random ID of a best-effort message, or 0 for other events. */
   id: number;
   /** The skipped rumors. Set for EVENT_KIND_GAP. */
   gap:
@@ -2024,7 +2043,14 @@ export interface TraceEvent {
    * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
    * EVENT_KIND_MEMBER, this is the member's epoch.
    */
-  epoch?: string | undefined;
+  epoch?:
+    | string
+    | undefined;
+  /**
+   * True if the event is about a best-effort message. Set for EVENT_KIND_CLIENT, EVENT_KIND_PRIVATE and
+   * EVENT_KIND_DROPPED, which then also have the message's `id`, `destination` and payload.
+   */
+  bestEffort: boolean;
 }
 
 /** Request message for NodeService.Shutdown. */
@@ -5004,7 +5030,15 @@ export const MessageFilter: MessageFns<MessageFilter> = {
 };
 
 function createBaseListMessagesRequest(): ListMessagesRequest {
-  return { pageSize: 0, pageToken: "", filter: undefined, newestFirst: false, waitTimeout: undefined };
+  return {
+    pageSize: 0,
+    pageToken: "",
+    filter: undefined,
+    newestFirst: false,
+    waitTimeout: undefined,
+    watchId: "",
+    bestEffortCount: 0n,
+  };
 }
 
 export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
@@ -5023,6 +5057,15 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     }
     if (message.waitTimeout !== undefined) {
       Duration.encode(message.waitTimeout, writer.uint32(42).fork()).join();
+    }
+    if (message.watchId !== "") {
+      writer.uint32(50).string(message.watchId);
+    }
+    if (message.bestEffortCount !== 0n) {
+      if (BigInt.asUintN(64, message.bestEffortCount) !== message.bestEffortCount) {
+        throw new globalThis.Error("value provided for field message.bestEffortCount of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.bestEffortCount);
     }
     return writer;
   },
@@ -5080,6 +5123,22 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
             message.waitTimeout = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.watchId = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.bestEffortCount = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5115,6 +5174,16 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
         : isSet(object.wait_timeout)
         ? Duration.fromJSON(object.wait_timeout)
         : undefined,
+      watchId: isSet(object.watchId)
+        ? globalThis.String(object.watchId)
+        : isSet(object.watch_id)
+        ? globalThis.String(object.watch_id)
+        : "",
+      bestEffortCount: isSet(object.bestEffortCount)
+        ? BigInt(object.bestEffortCount)
+        : isSet(object.best_effort_count)
+        ? BigInt(object.best_effort_count)
+        : 0n,
     };
   },
 
@@ -5135,6 +5204,12 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     if (message.waitTimeout !== undefined) {
       obj.waitTimeout = Duration.toJSON(message.waitTimeout);
     }
+    if (message.watchId !== "") {
+      obj.watchId = message.watchId;
+    }
+    if (message.bestEffortCount !== 0n) {
+      obj.bestEffortCount = message.bestEffortCount.toString();
+    }
     return obj;
   },
 
@@ -5152,6 +5227,10 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     message.waitTimeout = (object.waitTimeout !== undefined && object.waitTimeout !== null)
       ? Duration.fromPartial(object.waitTimeout)
       : undefined;
+    message.watchId = object.watchId ?? "";
+    message.bestEffortCount = (object.bestEffortCount !== undefined && object.bestEffortCount !== null)
+      ? BigInt(object.bestEffortCount)
+      : 0n;
     return message;
   },
 };
@@ -5307,6 +5386,7 @@ function createBaseWatchRumorsRequest(): WatchRumorsRequest {
     progressInterval: undefined,
     reportCaughtUp: false,
     ignoreFullDisk: undefined,
+    watchId: "",
   };
 }
 
@@ -5329,6 +5409,9 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     }
     if (message.ignoreFullDisk !== undefined) {
       writer.uint32(48).bool(message.ignoreFullDisk);
+    }
+    if (message.watchId !== "") {
+      writer.uint32(58).string(message.watchId);
     }
     return writer;
   },
@@ -5394,6 +5477,14 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
             message.ignoreFullDisk = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.watchId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5434,6 +5525,11 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
         : isSet(object.ignore_full_disk)
         ? globalThis.Boolean(object.ignore_full_disk)
         : undefined,
+      watchId: isSet(object.watchId)
+        ? globalThis.String(object.watchId)
+        : isSet(object.watch_id)
+        ? globalThis.String(object.watch_id)
+        : "",
     };
   },
 
@@ -5457,6 +5553,9 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.ignoreFullDisk !== undefined) {
       obj.ignoreFullDisk = message.ignoreFullDisk;
     }
+    if (message.watchId !== "") {
+      obj.watchId = message.watchId;
+    }
     return obj;
   },
 
@@ -5475,6 +5574,7 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
       : undefined;
     message.reportCaughtUp = object.reportCaughtUp ?? false;
     message.ignoreFullDisk = object.ignoreFullDisk ?? undefined;
+    message.watchId = object.watchId ?? "";
     return message;
   },
 };
@@ -11644,6 +11744,7 @@ function createBaseTraceEvent(): TraceEvent {
     searchId: 0,
     searchEndReason: 0,
     epoch: undefined,
+    bestEffort: false,
   };
 }
 
@@ -11720,6 +11821,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     }
     if (message.epoch !== undefined) {
       writer.uint32(322).string(message.epoch);
+    }
+    if (message.bestEffort !== false) {
+      writer.uint32(328).bool(message.bestEffort);
     }
     return writer;
   },
@@ -11921,6 +12025,14 @@ export const TraceEvent: MessageFns<TraceEvent> = {
             message.epoch = reader.string();
             continue;
           }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.bestEffort = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11982,6 +12094,11 @@ export const TraceEvent: MessageFns<TraceEvent> = {
         ? searchEndReasonFromJSON(object.search_end_reason)
         : 0,
       epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
+      bestEffort: isSet(object.bestEffort)
+        ? globalThis.Boolean(object.bestEffort)
+        : isSet(object.best_effort)
+        ? globalThis.Boolean(object.best_effort)
+        : false,
     };
   },
 
@@ -12056,6 +12173,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     if (message.epoch !== undefined) {
       obj.epoch = message.epoch;
     }
+    if (message.bestEffort !== false) {
+      obj.bestEffort = message.bestEffort;
+    }
     return obj;
   },
 
@@ -12089,6 +12209,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     message.searchId = object.searchId ?? 0;
     message.searchEndReason = object.searchEndReason ?? 0;
     message.epoch = object.epoch ?? undefined;
+    message.bestEffort = object.bestEffort ?? false;
     return message;
   },
 };
@@ -12232,15 +12353,18 @@ export const NodeServiceDefinition = {
      * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
      * the call waits for that route until its deadline.
      *
+     * With `best_effort`, the call waits for none of these things, and no node retransmits the message.
+     *
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
      * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
      * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
      * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-     *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
-     *   message.
-     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+     *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+     *   `best_effort` is set without a valid `destination` or with `request_id`.
+     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+     *   `best_effort` is set, but the node runs in simple mode.
      * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
      *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
@@ -12334,6 +12458,9 @@ export const NodeServiceDefinition = {
      *
      * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
      * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+     *
+     * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+     * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
      *
      * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
      * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
@@ -12788,15 +12915,18 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
    * the call waits for that route until its deadline.
    *
+   * With `best_effort`, the call waits for none of these things, and no node retransmits the message.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
    * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
-   *   message.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+   *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+   *   `best_effort` is set without a valid `destination` or with `request_id`.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+   *   `best_effort` is set, but the node runs in simple mode.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
@@ -12878,6 +13008,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
    * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+   *
+   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
    *
    * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
    * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
@@ -13224,15 +13357,18 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
    * the call waits for that route until its deadline.
    *
+   * With `best_effort`, the call waits for none of these things, and no node retransmits the message.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
    * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
-   *   message.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+   *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
+   *   `best_effort` is set without a valid `destination` or with `request_id`.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+   *   `best_effort` is set, but the node runs in simple mode.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
@@ -13314,6 +13450,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
    * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+   *
+   * The stream also delivers the matching best-effort messages that arrive while it is open. If the client falls behind
+   * by 4,096 of these messages or by 1 MiB, the node drops further best-effort messages and counts them as `busy`.
    *
    * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
    * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind

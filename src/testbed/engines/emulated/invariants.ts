@@ -2,7 +2,7 @@
 // node, so that a run fails at the step that caused the violation.
 
 import type { Node } from '../../../core/node.js';
-import { contentKey, textOf } from '../../../core/protocol/content.js';
+import { contentKey } from '../../../core/protocol/content.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { LogEntry } from '../../../core/rumors/log-entry.js';
@@ -135,7 +135,7 @@ export class InvariantChecker {
   ): void {
     const { kind, origin, id, firstId } = summarize(entry);
     if (entry.kind === 'message' && entry.message.kind === 'private')
-      this.checkPrivate(node, origin, entry.message.destination ?? '', textOf(entry.message), now);
+      this.checkPrivate(node, origin, entry.message.destination ?? '', contentKey(entry.message.content), now);
     if (kind !== 'rumor' && kind !== 'gap') return;
     const ids = setOf(accepted, origin);
     const first = Math.max(nextIds.get(origin) ?? 1, firstChecked.get(origin) ?? 1);

@@ -327,7 +327,9 @@ function inferReceiverEvents(packet: Packet, name: string, from: Peer, isNew: bo
   if (isRumor(packet)) return [{ kind: 'rumor', rumor: packet, from, isNew }];
   if (isStatusPacket(packet)) return [{ kind: 'status', status: statusOf(packet), from }];
   if (packet.kind === 'simple') return [{ kind: 'simple', message: packet, from }];
-  if (packet.kind === 'private' && packet.destination === name) return [{ kind: 'private', message: packet, from }];
+  // An external node logs a best-effort message like any other private message.
+  if (packet.kind === 'private' && packet.destination === name)
+    return [{ kind: 'private', message: packet.bestEffort ? { ...packet, bestEffort: false } : packet, from }];
   if (packet.kind === 'searchReply' && packet.destination === name)
     return matchesOf(packet).map((match) => ({ kind: 'found', match }));
   return EMPTY;

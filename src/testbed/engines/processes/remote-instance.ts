@@ -21,6 +21,7 @@ import {
 } from '../../../core/protocol/events.js';
 import type { JoinRefusalReason, Member, MemberChangeReason } from '../../../core/protocol/member.js';
 import {
+  type PrivateMessage,
   privateMessage,
   type Rumor,
   routeRumor,
@@ -231,6 +232,10 @@ function rumorOf(event: TraceEvent): Rumor {
   return content.size === 0 ? routeRumor(originOf(event), event.id) : rumor(originOf(event), event.id, content);
 }
 
+function privateMessageOf({ origin, id, text, data, destination, hopLimit, bestEffort }: TraceEvent): PrivateMessage {
+  return { ...privateMessage(origin, id, data ?? text, destination, hopLimit), ...(bestEffort && { bestEffort }) };
+}
+
 const EVENT_CONVERTERS: {
   readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }>;
 } = {
@@ -238,6 +243,7 @@ const EVENT_CONVERTERS: {
     kind: 'client',
     content: contentOf(event),
     destination: event.destination === '' ? undefined : event.destination,
+    ...(event.bestEffort && { bestEffortId: event.id }),
   }),
   simple: ({ origin, text }, from) => ({ kind: 'simple', message: simple(origin, '', text), from }),
   rumor: (event, from) => ({ kind: 'rumor', rumor: rumorOf(event), from, isNew: event.accepted }),
@@ -256,11 +262,7 @@ const EVENT_CONVERTERS: {
   }),
   'in-sync': (_event, peer) => ({ kind: 'in-sync', with: peer }),
   route: (event, nextHop) => ({ kind: 'route', rumor: rumorOf(event), nextHop }),
-  private: ({ origin, text, destination, hopLimit }, from) => ({
-    kind: 'private',
-    message: privateMessage(origin, 0, text, destination, hopLimit),
-    from,
-  }),
+  private: (event, from) => ({ kind: 'private', message: privateMessageOf(event), from }),
   downloading: ({ fileName: file, metahash, chunk, origin }) => ({
     kind: 'downloading',
     file,
@@ -308,7 +310,13 @@ const EVENT_CONVERTERS: {
     return { kind: 'member', member, reason };
   },
   'join-refused': ({ reason, text }) => ({ kind: 'join-refused', reason: reason as JoinRefusalReason, address: text }),
-  dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
+  dropped: (event, from) => ({
+    kind: 'dropped',
+    reason: event.reason as DropReason,
+    from,
+    bytes: event.sizeBytes,
+    ...(event.bestEffort && { message: privateMessageOf(event) }),
+  }),
 };
 
 /** Converts an API event to a core event. Returns undefined if the event kind is unknown to this version. */

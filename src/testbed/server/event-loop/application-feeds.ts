@@ -6,6 +6,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { type CallContext, Metadata, Status } from 'nice-grpc-common';
 import { createNotices } from '../../../../clients/typescript/src/deduplicator.js';
+import { toMessage } from '../../../api/messages/log-messages.js';
 import { describeMembers, toChange } from '../../../api/methods/members.js';
 import type { NodeRoute } from '../../../api/node-route.js';
 import { createServiceClient } from '../../../api/rpc-method.js';
@@ -15,9 +16,10 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../../gen/peerster/v1/node.js';
 import type { LoopEvent } from '../../../gen/peerster/v1alpha/network.js';
+import { BestEffortQueue } from '../../../node/control/best-effort-queue.js';
 import { CaughtUpMarker } from '../../../node/control/caught-up-marker.js';
 import type { NodeControl, ReadonlyNodeControl } from '../../../node/control/node-control.js';
-import { isTruncated, peekEntry, type VisibleEntry } from '../../../node/log-reader.js';
+import { isTruncated, NO_POSITION, peekEntry, type VisibleEntry } from '../../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
@@ -49,6 +51,8 @@ export class DirectFeed implements ApplicationFeed {
   /** The unread entry that reports a truncated log, if any. */
   private readonly notices: EventPayload[];
   private readonly marker: CaughtUpMarker;
+  /** Undefined for an external node, which logs all of its private messages. */
+  private readonly bestEffort: BestEffortQueue | undefined;
   /** Unread member events with their times. A snapshot is created when it is read, and replaces an overflowing queue. */
   private readonly memberEvents: { readonly at: number; readonly read: () => EventPayload }[] = [];
   private stopListening: (() => void) | undefined;
@@ -63,6 +67,7 @@ export class DirectFeed implements ApplicationFeed {
       value,
     }));
     this.marker = new CaughtUpMarker(source);
+    this.bestEffort = control && new BestEffortQueue(control);
     if (control !== undefined) this.followMembers(control);
   }
 
@@ -86,6 +91,11 @@ export class DirectFeed implements ApplicationFeed {
       this.marker.close();
       return { $case: 'caughtUp', value: {} };
     }
+    if (entry?.position === NO_POSITION) {
+      const { wallTime, resumeTokenAt } = this.context;
+      this.bestEffort?.take(this.position, 0);
+      return { $case: 'message', value: toMessage(entry, wallTime, resumeTokenAt(this.position)) };
+    }
     this.position++;
     return { $case: 'message', value: this.context.toMessage(entry as VisibleEntry) };
   }
@@ -93,13 +103,15 @@ export class DirectFeed implements ApplicationFeed {
   close(): void {
     this.stopListening?.();
     this.marker.close();
+    this.bestEffort?.close();
     this.closeController.abort();
   }
 
+  /** Returns the next message in the order of arrival, which is either a log entry or a best-effort message. */
   private peekEntry(): VisibleEntry | undefined {
     const { entry, position } = peekEntry(this.context.log, this.position);
     this.position = position;
-    return entry;
+    return this.bestEffort?.peek(position) ?? entry;
   }
 
   private followMembers(control: NodeControl): void {

@@ -23,6 +23,7 @@ import {
   WatchRumorsRequest,
 } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { formatPayload } from '../../../text/payload.js';
 import { DeliveryObstacleFinder } from '../../checker/missing-rumors.js';
 import { type Diagnosis, type FileLookup, formatPath, UnicastDiagnoser } from '../../checker/undelivered.js';
 import type { TracedDownload, TracedMessage } from '../../checker/unicast-tracer.js';
@@ -288,8 +289,10 @@ async function* explainEmptyWait(
 }
 
 async function* recordMessage({ hosted, node, call, forward }: RoutedCall, request: SendMessageRequest | undefined) {
-  if (node === undefined || request === undefined || request.destination === '') return yield* forward();
-  const { destination, text, requestId } = request;
+  if (node === undefined || request === undefined || request.destination === '' || request.bestEffort)
+    return yield* forward();
+  const { destination, requestId } = request;
+  const text = formatPayload(request.data?.length ? request.data : request.text);
   const forget = hosted.tracer.expectMessage(node, resolveName(hosted, destination), text, requestId);
   try {
     yield* forward();

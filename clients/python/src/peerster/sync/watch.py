@@ -11,6 +11,7 @@ and virtual time" in clients/README.md.
 from __future__ import annotations
 
 import threading
+import uuid
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
@@ -237,10 +238,12 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         self._resume = resume
         resume.request.progress_interval.CopyFrom(duration(STALL_TIMEOUT_SECONDS / HEARTBEATS_PER_STALL_TIMEOUT))
         self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
+        self._best_effort_count = 0  # Number of best-effort messages that have been read from the current stream.
 
     def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> pb.WatchRumorsResponse:
         response = self._read_response(responses, deadline)
         messages = self._resume.read(response)
+        self._best_effort_count += sum(message.best_effort for message in messages)
         self._buffer.extend(convert(Message, message) for message in messages)
         return response
 
@@ -257,6 +260,7 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         request = pb.ListMessagesRequest(
             page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(timeout)
         )
+        request.watch_id, request.best_effort_count = start.watch_id, self._best_effort_count
         try:
             page = call(self._rpc.ListMessages, request, self._metadata, None)
         except PeersterError as error:
@@ -286,6 +290,7 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         raise timed_out(deadline, page.explanation)
 
     def _subscribe(self, deadline: Deadline) -> None:
+        self._resume.request.watch_id, self._best_effort_count = uuid.uuid4().hex, 0
         first = self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
         self._virtual = first.subscribed.virtual_time
         self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)

@@ -368,7 +368,7 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     EVENT_KIND_COLLISION: _EventKind.ValueType  # 10
     """The node received a rumor with a known origin and ID but a different payload. The node keeps the first rumor."""
     EVENT_KIND_DROPPED: _EventKind.ValueType  # 11
-    """The node dropped an incoming packet."""
+    """The node dropped an incoming packet, or a best-effort message that it could not send."""
     EVENT_KIND_RELEASED: _EventKind.ValueType  # 12
     """The node accepted a buffered out-of-order rumor because the preceding rumors arrived. The rumor was reported
     earlier as EVENT_KIND_RUMOR with `accepted` set to false.
@@ -433,7 +433,7 @@ EVENT_KIND_PEER_REMOVED: EventKind.ValueType  # 9
 EVENT_KIND_COLLISION: EventKind.ValueType  # 10
 """The node received a rumor with a known origin and ID but a different payload. The node keeps the first rumor."""
 EVENT_KIND_DROPPED: EventKind.ValueType  # 11
-"""The node dropped an incoming packet."""
+"""The node dropped an incoming packet, or a best-effort message that it could not send."""
 EVENT_KIND_RELEASED: EventKind.ValueType  # 12
 """The node accepted a buffered out-of-order rumor because the preceding rumors arrived. The rumor was reported
 earlier as EVENT_KIND_RUMOR with `accepted` set to false.
@@ -559,7 +559,9 @@ class NodeMessage(google.protobuf.message.Message):
     Outside a cluster, the field is not set.
     """
     best_effort: builtins.bool
-    """True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0."""
+    """True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
+    and its `resume_token` marks the position that the watch has reached in the log.
+    """
     @property
     def gap(self) -> global___Gap:
         """The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
@@ -1075,9 +1077,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     Exactly one of `text` and `data` is required.
     """
     data: builtins.bytes
-    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-    `destination`.
-    """
+    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster."""
     destination: builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
     nodes.
@@ -1105,6 +1105,9 @@ class SendMessageRequest(google.protobuf.message.Message):
     never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
     message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
     to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+
+    A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
+    private message, and so do the nodes behind it on the route.
     """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
@@ -1307,6 +1310,8 @@ class ListMessagesRequest(google.protobuf.message.Message):
     FILTER_FIELD_NUMBER: builtins.int
     NEWEST_FIRST_FIELD_NUMBER: builtins.int
     WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
+    WATCH_ID_FIELD_NUMBER: builtins.int
+    BEST_EFFORT_COUNT_FIELD_NUMBER: builtins.int
     page_size: builtins.int
     """Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
     1,000. A page can be shorter because its size is also limited to about 1 MiB.
@@ -1317,6 +1322,12 @@ class ListMessagesRequest(google.protobuf.message.Message):
     """
     newest_first: builtins.bool
     """Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing."""
+    watch_id: builtins.str
+    """Optional. The `watch_id` of a WatchRumors stream that the client is about to read. The wait then also ends, with a
+    nonempty `next_page_token`, if that stream has ended or has more than `best_effort_count` best-effort messages.
+    """
+    best_effort_count: builtins.int
+    """Optional. The number of best-effort messages that the client has read from the stream with `watch_id`."""
     @property
     def filter(self) -> global___MessageFilter:
         """Optional. The criteria that messages must match. If unset, all messages are returned."""
@@ -1336,9 +1347,11 @@ class ListMessagesRequest(google.protobuf.message.Message):
         filter: global___MessageFilter | None = ...,
         newest_first: builtins.bool = ...,
         wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        watch_id: builtins.str = ...,
+        best_effort_count: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["best_effort_count", b"best_effort_count", "filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout", "watch_id", b"watch_id"]) -> None: ...
 
 global___ListMessagesRequest = ListMessagesRequest
 
@@ -1400,6 +1413,7 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
     REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
     IGNORE_FULL_DISK_FIELD_NUMBER: builtins.int
+    WATCH_ID_FIELD_NUMBER: builtins.int
     resume_token: builtins.str
     """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
@@ -1415,6 +1429,10 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     ignore_full_disk: builtins.bool
     """Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
     field if the caller cannot move to another node.
+    """
+    watch_id: builtins.str
+    """Optional. A random string of up to 64 characters that identifies this stream in `ListMessagesRequest.watch_id`. A
+    client needs the ID only if it waits for best-effort messages with ListMessages. Use a new ID for each stream.
     """
     @property
     def filter(self) -> global___MessageFilter:
@@ -1435,9 +1453,10 @@ class WatchRumorsRequest(google.protobuf.message.Message):
         progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
         report_caught_up: builtins.bool = ...,
         ignore_full_disk: builtins.bool | None = ...,
+        watch_id: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token", "watch_id", b"watch_id"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]) -> typing.Literal["ignore_full_disk"] | None: ...
 
 global___WatchRumorsRequest = WatchRumorsRequest
@@ -3088,6 +3107,7 @@ class TraceEvent(google.protobuf.message.Message):
     SEARCH_ID_FIELD_NUMBER: builtins.int
     SEARCH_END_REASON_FIELD_NUMBER: builtins.int
     EPOCH_FIELD_NUMBER: builtins.int
+    BEST_EFFORT_FIELD_NUMBER: builtins.int
     kind: global___EventKind.ValueType
     """The type of the event."""
     peer: builtins.str
@@ -3097,7 +3117,7 @@ class TraceEvent(google.protobuf.message.Message):
     that has the file. For EVENT_KIND_MEMBER, this is the name of the member.
     """
     id: builtins.int
-    """The rumor ID, or 0 if the event does not involve a rumor."""
+    """The rumor ID, the random ID of a best-effort message, or 0 for other events."""
     text: builtins.str
     """The payload of a text message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. For EVENT_KIND_MEMBER
     and EVENT_KIND_JOIN_REFUSED, this is the gossip address of the member or of the node that refused the join.
@@ -3135,6 +3155,10 @@ class TraceEvent(google.protobuf.message.Message):
     epoch: builtins.str
     """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
     EVENT_KIND_MEMBER, this is the member's epoch.
+    """
+    best_effort: builtins.bool
+    """True if the event is about a best-effort message. Set for EVENT_KIND_CLIENT, EVENT_KIND_PRIVATE and
+    EVENT_KIND_DROPPED, which then also have the message's `id`, `destination` and payload.
     """
     @property
     def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
@@ -3178,9 +3202,10 @@ class TraceEvent(google.protobuf.message.Message):
         search_id: builtins.int = ...,
         search_end_reason: global___SearchEndReason.ValueType = ...,
         epoch: builtins.str | None = ...,
+        best_effort: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "found", b"found", "gap", b"gap", "payload", b"payload", "text", b"text", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "payload", b"payload", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "best_effort", b"best_effort", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "payload", b"payload", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
     @typing.overload
