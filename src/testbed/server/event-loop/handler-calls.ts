@@ -1,6 +1,7 @@
 // Runs the API calls that handlers send over the stream of their event loop.
 
 import { type CallContext, Metadata, Status } from 'nice-grpc-common';
+import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { getRequiredScope } from '../../../api/access/method-scopes.js';
 import { requireScope } from '../../../api/access/scope.js';
 import { DEADLINE_METADATA_KEY, decodePercentEncoding } from '../../../api/call-context.js';
@@ -8,10 +9,14 @@ import { toMilliseconds } from '../../../api/messages/durations.js';
 import { NETWORK_METADATA_KEY, NODE_METADATA_KEY } from '../../../api/node-route.js';
 import type { RpcMethod } from '../../../api/rpc-method.js';
 import { emitWarning, STATUS_DETAILS_KEY, toServerError } from '../../../api/status.js';
+import { createContent } from '../../../core/protocol/content.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { NodeServiceDefinition, SendMessageRequest } from '../../../gen/peerster/v1/node.js';
 import type { BestEffortSend, CallError, CallResult, HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
+import type { NodeControl } from '../../../node/control/node-control.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
+import type { PrivateSend } from '../failure-report/trace.js';
+import { describeError } from '../failure-report/traced-sends.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import type { LoopTask } from './scheduler.js';
 
@@ -24,6 +29,8 @@ const STOPPING_METHODS = new Set(['CrashNodes', 'PauseNodes']);
 /** Maximum network time between a node's first refusal of a call and the report that the node has stopped. */
 const STOP_REPORT_TIMEOUT_MS = 1_000;
 
+/** Time after which a best-effort send is given up, because the node's process may have been paused meanwhile. */
+const SEND_TIMEOUT_MS = 1_000;
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
 export function nameOf(path: string): string {
@@ -81,17 +88,53 @@ export class HandlerCalls {
     }
   }
 
-  /** Sends a best-effort message from the node of a task. Returns the error, unless the node is unavailable. */
+  /**
+   * Sends a best-effort message from the node of a task, as a SendMessage call would. Never rejects. Returns the error
+   * of the call, unless the node is unavailable.
+   */
   async send({ id, node }: LoopTask, { destination, payload }: BestEffortSend): Promise<CallError | undefined> {
-    if (node === undefined)
-      throw invalidRequest(`task ${id} has no node to send from; use a call instead of an output`);
-    const { names } = this.hosted.engine;
-    const content = payload?.$case === 'data' ? { data: payload.value } : { text: payload?.value ?? '' };
+    const { engine, trace } = this.hosted;
+    try {
+      if (node === undefined) throw invalidRequest(`task ${id} has no node to send from; use a call instead`);
+      const send = { destination, payload: payload?.value ?? '', bestEffort: true };
+      const state = engine.state(node);
+      const control = engine.time.isVirtual && state === 'up' ? engine.control(node) : undefined;
+      if (state === 'paused') trace.recordPrivateSend(node, send).failure = `${engine.names[node]} is paused`;
+      else if (control !== undefined) this.sendDirectly(control, node, send);
+      else if (state === 'up') return await this.sendByCall(node, send);
+    } catch (error) {
+      const failure = toCallError(error, { ...this.stream, trailer: Metadata() });
+      if (failure.code !== Status.UNAVAILABLE) return failure;
+    }
+    return undefined;
+  }
+
+  /** Bypasses the layers of the API, which cost several times as much as the send. */
+  private sendDirectly(control: NodeControl, node: number, send: PrivateSend): void {
+    const { trace, commands } = this.hosted;
+    const message = trace.recordPrivateSend(node, send);
+    commands.omit(`a private message from ${control.info.name}`);
+    try {
+      control.command(({ services }) => services.sendBestEffort(createContent(send.payload), send.destination));
+    } catch (error) {
+      message.failure = describeError(error);
+      throw error;
+    }
+  }
+
+  private async sendByCall(node: number, { destination, payload }: PrivateSend): Promise<CallError | undefined> {
+    const content = typeof payload === 'string' ? { text: payload } : { data: payload };
     const message = SendMessageRequest.fromPartial({ ...content, destination, bestEffort: true });
-    const request = SendMessageRequest.encode(message).finish();
-    const call = { taskId: id, method: SEND_MESSAGE, node: encodeURIComponent(names[node] as string), request };
-    const { error } = await this.invoke({ ...call, timeout: undefined, handler: '' }, new AbortController());
-    return error?.code === Status.UNAVAILABLE ? undefined : error;
+    const call = {
+      taskId: 0,
+      method: SEND_MESSAGE,
+      node: encodeURIComponent(this.hosted.engine.names[node] as string),
+      request: SendMessageRequest.encode(message).finish(),
+      timeout: toDuration(SEND_TIMEOUT_MS),
+      handler: '',
+    };
+    const { error } = await this.invoke(call, new AbortController());
+    return error?.code === Status.UNAVAILABLE || error?.code === Status.DEADLINE_EXCEEDED ? undefined : error;
   }
 
   private async invoke(call: HandlerCall, controller: AbortController): Promise<CallResult> {

@@ -131,7 +131,7 @@ export class LoopSession {
       if (output?.$case !== 'send' || task === undefined) continue;
       this.tracer.endBackdating();
       const error = await this.calls.send(task, output.value);
-      this.livelock?.recordCause(`a handler of ${this.hosted.engine.names[task.node as number]}`);
+      this.livelock?.recordCause(`a handler of ${this.hosted.engine.names[task.node ?? -1] ?? 'the loop'}`);
       firstError ??= error;
     }
     this.consume(consumedEventCount - consumed);

@@ -13,8 +13,8 @@ import type { EventPayload } from './application-feeds.js';
 import { nameOf } from './handler-calls.js';
 import type { LoopTask } from './scheduler.js';
 
-/** Maximum number of stopped applications whose last log lines can be attributed to their nodes. */
-const MAX_STOPPED_TASKS = 1_000;
+/** Number of recent applications whose log lines can be attributed to their nodes even after they have stopped. */
+const MAX_RECENT_TASKS = 1_000;
 
 export class LoopTracer {
   /** The position of the previous response in the trace. */
@@ -22,8 +22,8 @@ export class LoopTracer {
   /** Number of events of the current request that were backdated, or undefined if they happen now. */
   private backdatedCount: number | undefined;
   private readonly waits = new WeakMap<LoopTask, { readonly at: number; readonly method: string }>();
-  /** The nodes of stopped applications, by task ID. */
-  private readonly stoppedNodes = new Map<number, number>();
+  /** The nodes of the latest applications, by task ID. */
+  private readonly nodes = new Map<number, number>();
 
   constructor(
     private readonly trace: Trace,
@@ -49,12 +49,12 @@ export class LoopTracer {
     else if (payload.$case === 'resumed') this.onResumed(task, payload.value);
     else if (payload.$case === 'started' || payload.$case === 'stopped')
       this.trace.recordApplication(this.stamp(), node, payload.$case);
-    if (payload.$case === 'stopped') setBounded(this.stoppedNodes, task.id, node, MAX_STOPPED_TASKS);
+    if (payload.$case === 'started') setBounded(this.nodes, task.id, node, MAX_RECENT_TASKS);
   };
 
   /** @param task The task, or its ID if the task has ended. */
   onLog(task: LoopTask | number, { level, text }: LogLine): void {
-    const node = typeof task === 'number' ? this.stoppedNodes.get(task) : task.node;
+    const node = typeof task === 'number' ? this.nodes.get(task) : task.node;
     this.trace.recordNote(this.stamp(), 'log', node, level === '' ? text : `${level} ${text}`);
   }
 

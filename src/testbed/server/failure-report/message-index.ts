@@ -96,7 +96,7 @@ export class MessageIndex {
   /** Attributes a packet that an emulated node sends to its message. `delay` is the transit time, or DROP. */
   onPacket(at: number, from: string, to: string, delay: number, packet: PrivateMessage): void {
     const { origin, destination, id } = packet;
-    const identical = this.listIdentical(origin, destination, hashPayload(packet.text));
+    const identical = this.listIdentical(origin, destination, hashPayload(packet.data ?? packet.text));
     const isWaiting = ({ transit, failure, kind, sentAt }: Message): boolean =>
       from === origin
         ? transit === undefined && failure === undefined && (kind === 'private' || sentAt === at)

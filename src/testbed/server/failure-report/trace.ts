@@ -118,7 +118,7 @@ export class ChangeBuffer {
 }
 
 /** The fields of a SendMessage request that describe a private message. */
-interface PrivateSend {
+export interface PrivateSend {
   readonly destination: string;
   readonly payload: Payload;
   readonly bestEffort: boolean;
@@ -297,7 +297,7 @@ export class Trace {
   private findPrivate(node: number, received: NodeMessage, hash: number): [Message, Delivery['repeat']] {
     const { origin, offset, acceptTime } = received;
     const [name, kind] = [this.nameOf(node), received.bestEffort ? 'best-effort' : 'private'] as const;
-    const at = (fromTimestamp(acceptTime) ?? 0) - this.engine.time.toWall(0);
+    const at = fromTimestamp(acceptTime) - this.engine.time.toWall(0);
     const acceptance = { at, offset, startedAt: this.recorder.startedAt(node) };
     const identical = this.index.listIdentical(origin, name, hash).filter((each) => each.kind === kind);
     const message =
