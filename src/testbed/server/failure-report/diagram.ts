@@ -38,7 +38,7 @@ path{fill:none;stroke-width:1.2}g:hover>path{stroke-width:3}
 .title{font:600 14px system-ui,sans-serif}.small{font:11px system-ui,sans-serif;fill:#59636e}
 .name{font-weight:700;fill:#fff;text-anchor:middle}.time{fill:#59636e;text-anchor:end}.dim{fill:#6e7781}
 .line{stroke:#afb8c1;stroke-width:2}.repeat{stroke-dasharray:3 3}.cross{stroke:#cf222e;stroke-width:1.8}
-.log{fill:#3d444d;font-style:italic}.alert{fill:#cf222e;font-weight:700}.note{fill:#eaeef2}
+.labels .log{stroke:none;fill:#3d444d;font-style:italic}.alert{fill:#cf222e;font-weight:700}.note{fill:#eaeef2}
 .down{fill:#57606a}.paused{fill:#d4a72c}.wait{fill:#80ccff}.app{fill:#fff;stroke:#57606a}
 .band{fill:#d4a72c;fill-opacity:.11}.bar{fill:#fae17d}.fault{fill:#7d4e00;font-weight:700}.edge{stroke:#d4a72c}
 ${COLORS.map((color, index) => `.c${index}{stroke:${color};marker-end:url(#a${index})}`).join('')}`;
@@ -161,8 +161,9 @@ class Diagram {
     const y = this.place(send.at, from, true);
     const title = this.titleOf(send);
     this.sends.set(message, { from, y });
+    const label = text(from.x + 8, y - 3, '', this.labelOf(send)).replace(/>(#\S+)/, '><tspan class="dim">$1</tspan>');
     const dot = `<circle cx="${from.x}" cy="${y}" r="2.5" fill="${COLORS[from.color]}"/>`;
-    this.layers.labels.push(titled(title, dot + text(from.x + 8, y - 3, '', this.labelOf(send))));
+    this.layers.labels.push(titled(title, dot + label));
     const loss = this.view.losses.get(message);
     if (loss === undefined) return;
     this.symbols.add(loss.isFinal ? 'lost' : 'pending');
@@ -213,7 +214,8 @@ class Diagram {
     const y = this.placeAcross(at);
     if (kind === 'log') return this.drawAcross(y, undefined, 'log', description);
     const label = kind === 'link' ? description : description.slice(description.indexOf(': ') + 2);
-    this.drawAcross(y, 'edge', 'fault', kind === 'heal' ? `healed: ${label}` : label);
+    const healed = this.faults.size > 1 ? `healed: ${label}` : 'healed';
+    this.drawAcross(y, 'edge', 'fault', kind === 'heal' ? healed : label);
     if (kind === 'heal') this.endFault(description, y);
     if (kind !== 'fault') return;
     const taken = new Set(Array.from(this.faults.values(), ({ lane }) => lane));
@@ -283,7 +285,7 @@ class Diagram {
 
   /** Returns the position of the next event of a node. */
   private place(at: number, column: Column, hasLabel: boolean, minY = 0): number {
-    const y = this.advance(at, Math.max(minY, column.y + 4, hasLabel ? column.labelY + ROW_HEIGHT : 0));
+    const y = this.advance(at, Math.max(minY, column.y + (hasLabel ? 12 : 4), hasLabel ? column.labelY + ROW_HEIGHT : 0));
     column.y = y;
     if (hasLabel) column.labelY = y;
     return y;
