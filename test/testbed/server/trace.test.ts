@@ -273,7 +273,7 @@ describe('the diagram', () => {
     await send({ outputs: [bestEffort('lost')] });
     await networks.pauseNodes(N2);
     const svg = await report(DIAGRAM);
-    expect(svg).toContain(' →n2 &lt;/svg&gt;&amp;\\x00</text>');
+    expect(svg).toContain('</tspan> &lt;/svg&gt;&amp;\\x00</text>');
     for (const part of ['No events were dropped', '>never delivered<', '>log line<', '>fault<', '>test failed; still'])
       expect(svg).toContain(part);
     expect(svg).not.toMatch(/>down<|NaN|undefined/);

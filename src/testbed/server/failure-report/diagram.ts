@@ -14,9 +14,9 @@ import type { Delivery, Note, TraceEvent } from './trace.js';
 import { describeEvent, formatMessageNumber, type TraceView } from './trace-text.js';
 
 const MAX_COLUMNS = 12;
-const MAX_LABEL_LENGTH = 52;
+const MAX_LABEL_LENGTH = 44;
 /** The width of a character of the monospaced font. */
-const CHARACTER_WIDTH = 6.7;
+const CHARACTER_WIDTH = 7;
 const MIN_COLUMN_WIDTH = 190;
 const MIN_WIDTH = 720;
 /** The space left of the first node, for times and for the bars of faults. */
@@ -67,6 +67,7 @@ export function renderDiagram(view: TraceView): string {
 }
 
 class Diagram {
+  private readonly names: readonly string[];
   private readonly columns: Map<string, Column>;
   private readonly width: number;
   /** The SVG elements, from back to front. */
@@ -87,9 +88,9 @@ class Diagram {
   private namesY = 0;
 
   constructor(private readonly view: TraceView) {
-    const names = chooseNodes(view);
+    const names = (this.names = chooseNodes(view));
     const longest = view.events.reduce((max, event) => Math.max(max, this.labelOf(event).length), 0);
-    const columnWidth = Math.max(MIN_COLUMN_WIDTH, Math.ceil(longest * CHARACTER_WIDTH) + 24);
+    const columnWidth = Math.max(MIN_COLUMN_WIDTH, Math.ceil(longest * CHARACTER_WIDTH) + 16);
     this.width = Math.max(MIN_WIDTH, MARGIN + names.length * columnWidth);
     this.columns = new Map(
       names.map((name, at) => [
@@ -151,9 +152,12 @@ class Diagram {
     if (!('message' in event)) return shorten(escapeControls(event.text), MAX_LABEL_LENGTH);
     const { message } = event;
     if (event.kind !== 'send') return '';
-    const prefix = `${formatMessageNumber(message)} ${message.destination && `→${message.destination} `}`;
+    // The arrow of a delivered message shows its destination.
+    const hasArrow = this.names.includes(message.destination) && !this.view.losses.has(message);
+    const destination = hasArrow || message.destination === '' ? '' : `→${shorten(message.destination, 12)} `;
+    const prefix = `${formatMessageNumber(message)} ${destination}`;
     const content = escapeControls(`${message.topic && `[${message.topic}] `}${formatPreview(message.payload)}`);
-    return shorten(prefix + content, MAX_LABEL_LENGTH);
+    return prefix + abbreviate(content, MAX_LABEL_LENGTH - prefix.length);
   }
 
   private drawSend(send: Send, from: Column): void {
@@ -285,7 +289,10 @@ class Diagram {
 
   /** Returns the position of the next event of a node. */
   private place(at: number, column: Column, hasLabel: boolean, minY = 0): number {
-    const y = this.advance(at, Math.max(minY, column.y + (hasLabel ? 12 : 4), hasLabel ? column.labelY + ROW_HEIGHT : 0));
+    const y = this.advance(
+      at,
+      Math.max(minY, column.y + (hasLabel ? 12 : 4), hasLabel ? column.labelY + ROW_HEIGHT : 0),
+    );
     column.y = y;
     if (hasLabel) column.labelY = y;
     return y;
@@ -315,6 +322,12 @@ class Diagram {
     const number = 'message' in event ? ` ${formatMessageNumber(event.message)}` : '';
     return `${formatSeconds(event.at)} ${event.node} ${event.kind}${number} ${describeEvent(event, this.view)}`;
   }
+}
+
+/** Shortens a payload for a label. Quotes and encoded data go first, because they say the least. */
+function abbreviate(payload: string, maxLength: number): string {
+  if (payload.length <= maxLength) return payload;
+  return shorten(payload.replace(/"(\w+)":/g, '$1:').replace(/([\w+/]{4})[\w+/…]{16,}=*/g, '$1…'), maxLength);
 }
 
 /** Returns the nodes with the most events, in the order of the network. */
