@@ -46,6 +46,7 @@ function response(index: number): WatchRumorsResponse {
     topic: '',
     resumeToken: createResumeToken(index + 1),
     node: '',
+    bestEffort: false,
     gap: undefined,
   };
   return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: createResumeToken(index + 1) };

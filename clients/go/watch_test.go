@@ -310,3 +310,19 @@ func TestReadersOfTheBeginningLearnOfTruncation(t *testing.T) {
 		t.Errorf("the listing has the kinds %v", kinds)
 	}
 }
+
+func TestWatchWaitsForEachBestEffortMessage(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
+	sender := network.Node("n1")
+	must(sender.Send(ctx, "find a route", peerster.WithDestination("n2")))(t)
+	watch := must(network.Node("n2").Watch(ctx, peerster.FromBeginning()))(t)
+	defer watch.Close()
+	must(watch.Next())(t)
+	for range 2 {
+		must(sender.Send(ctx, "beat", peerster.WithDestination("n2"), peerster.WithBestEffort()))(t)
+		if message := must(watch.Next())(t); !message.BestEffort || message.GetText() != "beat" {
+			t.Fatalf("got %v, want the best-effort message", message)
+		}
+	}
+}

@@ -545,7 +545,9 @@ export class EmbeddedNode implements AsyncDisposable {
         const [entry] = bestEffort?.take(reader.position, 0) ?? [];
         if (entry !== undefined) yield this.toMessage(entry);
         else if (reader.canRead) {
-          const { found } = await reader.read((position) => scanLog(log, position, query));
+          const { found } = await reader.read((position) =>
+            scanLog(log, position, { ...query, end: bestEffort?.nextPosition }),
+          );
           for (const entry of found) if (entry.position < last && !signal?.aborted) yield this.toMessage(entry);
         } else if (!this.closing.aborted) await reader.waiter.wait();
         else if (Number.isFinite(last)) throw this.closing.reason;

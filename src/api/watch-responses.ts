@@ -80,8 +80,13 @@ class WatchGroup {
     if (this.watcherCount === 0) this.onEmpty();
   }
 
-  /** Returns the messages that are ready at a position, up to the batch limits. Throws RESUME_TOKEN_EXPIRED. */
-  read(position: number): WatchRead {
+  /**
+   * Returns the messages that are ready at a position, up to the batch limits. Throws RESUME_TOKEN_EXPIRED.
+   *
+   * @param end Position before which this watcher must stop. Such a read is not shared.
+   */
+  read(position: number, end?: number): WatchRead {
+    if (end !== undefined) return this.readUncached(position, end);
     const { log, incarnation } = this.source;
     const cached = this.cache.get(position);
     if (cached?.incarnation === incarnation && (cached.isFull || cached.position === log.end)) return cached;
@@ -105,7 +110,7 @@ class WatchGroup {
     this.cache.delete(position);
   }
 
-  private readUncached(position: number): WatchRead {
+  private readUncached(position: number, end?: number): WatchRead {
     const { log, incarnation } = this.source;
     const fraction = processWatcherCount > MAX_WATCHERS_WITH_FULL_BATCHES ? SMALL_BATCH_FRACTION : 1;
     const [batchMessages, batchBytes] = [fraction * LIMITS.batchMessages, fraction * LIMITS.batchBytes];
@@ -114,6 +119,7 @@ class WatchGroup {
     const misalignment = log.end - position > batchMessages ? position % batchMessages : 0;
     const page = scanLog(log, position, {
       filter: this.filter,
+      end,
       messages: batchMessages - misalignment,
       bytes: batchBytes,
     });

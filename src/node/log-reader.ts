@@ -121,6 +121,8 @@ export interface LogQuery extends ReadLimits {
   readonly filter: EntryFilter;
   /** If true, the read goes from newer to older entries. Deleted entries then end it without an error. */
   readonly isBackward?: boolean;
+  /** Position before which a forward read stops. Default: the end of the log. */
+  readonly end?: number | undefined;
 }
 
 /** Maximum number of entries that one scan reads, whether or not they match the filter. It also caps a batch. */
@@ -131,11 +133,11 @@ const MAX_SCANNED_ENTRIES = 1_024;
  * RESUME_TOKEN_EXPIRED if a matching entry may have been deleted.
  */
 export function scanLog(log: MessageLog, start: number, query: LogQuery): LogPage {
-  const { filter, isBackward } = query;
+  const { filter, isBackward, end = log.end } = query;
   const found: VisibleEntry[] = [];
   let bytes = 0;
   let position = start;
-  const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < log.end);
+  const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < Math.min(end, log.end));
   const toPage = (isBlocked: boolean): LogPage => ({ found, bytes, position, isBlocked, hasMore: hasMore() });
   for (let scanned = 0; hasMore(); scanned++) {
     const candidate = isBackward ? log.seekBack(position, filter) : log.seek(position, filter);

@@ -51,6 +51,9 @@ describe('reading from standard input', () => {
     expect(JSON.parse(stdout)).toMatchObject({ topic: 'raw', data: payload.toString('base64') });
     expect((await run(['send', '--file', '-', ...to], Buffer.alloc(8_193))).stderr).toContain('too long for a message');
     expect((await run(['send', '--topic', '', 'x', ...to])).status).toBe(2);
+    const bestEffort = ['send', '--best-effort', '--file', '-', ...to];
+    expect((await run([...bestEffort, '--to', 'n2'], payload)).stdout).toContain('as a best-effort message');
+    expect((await run(bestEffort, payload)).stderr).toContain('--best-effort requires --to');
     await run(['network', 'delete', ...to]);
   });
 

@@ -291,3 +291,15 @@ def test_readers_of_the_beginning_learn_of_truncation() -> None:
             assert next(watch).kind is MessageKind.TRUNCATED
         loop.start(application)
         loop.run_until(lambda: kinds == [MessageKind.TRUNCATED])
+
+
+def test_watch_waits_for_each_best_effort_message(create_network: StartNetwork) -> None:
+    network = create_network(nodes=2, join="n1")
+    network.await_converged()
+    with network["n2"].watch(timeout=10) as watch:
+        for _ in range(2):
+            network["n1"].send(b"\x00", destination="n2", best_effort=True)
+            message = next(watch)
+            assert (message.data, message.best_effort, message.offset) == (b"\x00", True, 0)
+        with pytest.raises(PeersterError, match="nothing was received"):
+            next(watch)

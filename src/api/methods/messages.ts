@@ -196,7 +196,9 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
         yield { event: { $case: 'batch', value: { messages } }, resumeToken };
         continue;
       }
-      const response = reader.canRead ? (await reader.read((position) => group.read(position))).response : undefined;
+      const response = reader.canRead
+        ? (await reader.read((position) => group.read(position, bestEffort.nextPosition))).response
+        : undefined;
       if (response !== undefined || isProgressDue) {
         yield response ?? {
           event: { $case: 'progress', value: { pendingMessage: '', stallDuration: undefined } },

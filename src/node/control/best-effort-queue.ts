@@ -73,6 +73,11 @@ export class BestEffortQueue {
     return this.queued.length;
   }
 
+  /** The log position at which a reader must stop for the oldest message, or undefined if the queue is empty. */
+  get nextPosition(): number | undefined {
+    return this.queued[0]?.logEnd;
+  }
+
   /** Returns the oldest message, unless a reader at `position` must first read earlier entries of the log. */
   peek(position: number): BestEffortEntry | undefined {
     const first = this.queued[0];

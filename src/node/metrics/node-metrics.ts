@@ -79,7 +79,7 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
     metrics.counter({ name: `peerster_${name}`, help, labelNames: ['kind'] }, () => byKind(counters, column));
   const drops = {
     name: 'peerster_packets_dropped_total',
-    help: 'Total number of incoming datagrams and packets that the node dropped, by reason.',
+    help: 'Total number of incoming datagrams, incoming packets and best-effort messages that the node dropped, by reason.',
     labelNames: ['reason'],
   };
   metrics.counter(drops, () => DROP_REASONS.map((reason) => ({ labels: { reason }, value: counters.drops[reason] })));

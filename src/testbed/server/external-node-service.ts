@@ -137,10 +137,9 @@ function createMessageSender(
         (term) => `${node.name} is an external program and cannot wait for replicas; omit ${term('min_replicas')}`,
       );
     if (request.bestEffort)
-      throw apiError(
+      throw new PeersterError(
         'UNSUPPORTED',
-        (term) =>
-          `${node.name} is an external program and has only one kind of private message; omit ${term('best_effort')}`,
+        `${node.name} is an external program and cannot send best-effort messages; send an ordinary private message instead`,
       );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;

@@ -151,3 +151,20 @@ test('outside a cluster, topics and binary payloads are refused with an error th
   ];
   for (const call of calls) await expect(call()).rejects.toThrow('-cluster=NAME');
 });
+
+test('a binary private message survives a restart, and a best-effort message reaches only the open watch', async () => {
+  const options = { cluster: 'red', data: join(directory, 'private') };
+  const bob = await startNode('Bob', options);
+  const ann = await startNode('Ann', { cluster: 'red', peers: [bob] });
+  const watch = bob.watch();
+  await ann.send(NUL, { destination: 'Bob' });
+  expect((await watch.next()).value).toMatchObject({ data: { length: 1 }, bestEffort: false, offset: 1 });
+  expect(await ann.send('beat', { destination: 'Bob', bestEffort: true })).toMatchObject({
+    bestEffort: true,
+    offset: 0,
+  });
+  expect((await watch.next()).value).toMatchObject({ origin: 'Ann', text: 'beat', bestEffort: true, offset: 0 });
+  await bob.close();
+  const messages = await toArray((await startNode('Bob', options)).messages());
+  expect(messages.map(({ kind, data }) => [kind, hex(data)])).toEqual([['private', '00']]);
+});

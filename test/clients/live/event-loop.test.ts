@@ -227,3 +227,30 @@ describe('EventLoop', () => {
     await expect(loop.runFor(1)).rejects.toMatchObject({ reason: 'CLIENT_CLOSED' });
   });
 });
+
+test('applications receive best-effort messages in the order of arrival, after a pause but not after a restart', async () => {
+  const { network, loop } = await open({ nodes: 2, join: ['n1'], storage: true });
+  await network.awaitConverged();
+  const texts: string[] = [];
+  await loop.start((app) => app.onMessage(({ text }) => void texts.push(text)), 'n2');
+  const send = (text: string, bestEffort: boolean) => network.node('n1').send(text, { destination: 'n2', bestEffort });
+  await loop.runFor(100);
+  for (const [text, bestEffort] of [
+    ['a', true],
+    ['logged', false],
+    ['a', true],
+  ] as const) {
+    await send(text, bestEffort);
+    await network.advance(100);
+  }
+  await network.pause('n2');
+  await send('paused', true);
+  await loop.runFor(100);
+  await network.resume('n2');
+  await loop.runFor(100);
+  expect(texts.splice(0)).toEqual(['a', 'logged', 'a', 'paused']);
+  await network.kill('n2');
+  await network.restart('n2');
+  await loop.runFor(1_000);
+  expect(texts).toEqual(['logged']);
+});
