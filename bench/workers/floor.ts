@@ -142,6 +142,7 @@ function readMessages(watcher: Watcher): NodeMessage[] {
       destination: '',
       resumeToken: RESUME_TOKEN,
       node: '',
+      bestEffort: false,
     });
   }
   return messages;

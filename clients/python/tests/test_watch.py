@@ -294,7 +294,7 @@ def test_readers_of_the_beginning_learn_of_truncation() -> None:
 
 
 def test_watch_waits_for_each_best_effort_message(create_network: StartNetwork) -> None:
-    network = create_network(nodes=2, join="n1")
+    network = create_network(None, nodes=2, join="n1")
     network.await_converged()
     with network["n2"].watch(timeout=10) as watch:
         for _ in range(2):

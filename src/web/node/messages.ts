@@ -420,7 +420,8 @@ export class MessageWatcher {
 
   private handleResponse({ event, resumeToken }: WatchRumorsResponse): void {
     this.state.value = { kind: 'live' };
-    if (event.case === 'batch') this.inbox.onNew(event.value.messages);
+    // The conversations mirror the log, which has no best-effort messages.
+    if (event.case === 'batch') this.inbox.onNew(event.value.messages.filter(({ bestEffort }) => !bestEffort));
     const isLogReset = event.case === 'subscribed' && event.value.logReset;
     this.resumeToken = isLogReset ? '' : resumeToken;
   }

@@ -153,7 +153,7 @@ test('outside a cluster, topics and binary payloads are refused with an error th
 });
 
 test('a binary private message survives a restart, and a best-effort message reaches only the open watch', async () => {
-  const options = { cluster: 'red', data: join(directory, 'private') };
+  const options = { cluster: 'red', directories: { data: join(directory, 'private') } };
   const bob = await startNode('Bob', options);
   const ann = await startNode('Ann', { cluster: 'red', peers: [bob] });
   const watch = bob.watch();
