@@ -112,10 +112,11 @@ func WithStateLoss(whenGood, whenBad float64) FaultOption {
 
 // Delay returns a fault that delays each packet. The delay is constant unless [WithMaxDelay] is given.
 func Delay(delay time.Duration, options ...FaultOption) Fault {
-	return newFault(&npb.Fault{Kind: &npb.Fault_Delay{Delay: constantDelay(delay)}}, options...)
+	constant := &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
+	return newFault(&npb.Fault{Kind: &npb.Fault_Delay{Delay: constant}}, options...)
 }
 
-// WithMaxDelay distributes a [Delay] uniformly between its delay and maxDelay, which can reorder packets.
+// WithMaxDelay distributes a [Delay] or [WithDelay] uniformly between its delay and maxDelay, which can reorder packets.
 func WithMaxDelay(maxDelay time.Duration) FaultOption {
 	return func(fault *npb.Fault) error {
 		minDelay := fault.GetDelay().GetConstant()
@@ -163,8 +164,4 @@ func MTU(bytes uint64, options ...FaultOption) Fault {
 // Slow returns a fault that adds a delay to each packet that the named nodes send or receive.
 func Slow(delay time.Duration, names ...string) Fault {
 	return newFault(&npb.Fault{Kind: &npb.Fault_Slow{Slow: &npb.SlowFault{Delay: durationpb.New(delay)}}}, At(names...))
-}
-
-func constantDelay(delay time.Duration) *npb.DelayFault {
-	return &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
 }

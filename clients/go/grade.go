@@ -40,13 +40,14 @@ func (r *RunResult) String() string {
 type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 
 // Grade starts a network, calls run, and stops the network. The outcome combines the failures that run returns with the
-// protocol violations that the server observed.
+// protocol violations that the server observed. The links have no latency unless an option sets it.
 //
 // A program that fails to build or start counts as a failure, and so does an error from run for which
 // [Error.IsNodeFailure] is true. Grade returns any other error. If the server cannot identify the node in the
 // submission, or if an overloaded machine can explain a build or start timeout, the outcome is [OutcomeInvalid].
 func Grade(ctx context.Context, run GradeFunc, options ...NetworkOption) (*RunResult, error) {
-	network, err := StartNetwork(ctx, options...)
+	noJitter := creationOption(func(r *npb.CreateNetworkRequest) { r.DefaultJitter = false })
+	network, err := StartNetwork(ctx, append(slices.Clone(options), noJitter)...)
 	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == ReasonProgramFailed {
 		outcome := OutcomeFail
 		if e.Metadata["unclear"] != "" {

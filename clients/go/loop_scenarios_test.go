@@ -35,7 +35,7 @@ func TestEventLoopScenarios(t *testing.T) {
 	check(t, json.Unmarshal(must(os.ReadFile("../../test/fixtures/event-loop-scenarios.json"))(t), &scenarios))
 	for _, scenario := range scenarios {
 		t.Run(scenario.Name, func(t *testing.T) {
-			options := []peerster.NetworkOption{peerster.WithNodes(scenario.Network.Nodes), peerster.WithSeed(1)}
+			options := []peerster.NetworkOption{peerster.WithNodes(scenario.Network.Nodes), peerster.WithSeed(1), peerster.WithDelay(0)}
 			if scenario.Network.Cluster {
 				options = append(options, peerster.WithJoin("n1"))
 			}

@@ -23,7 +23,7 @@ type NetworkOption interface {
 }
 
 func configureNetwork(options []NetworkOption) (*config.Network, error) {
-	c := &config.Network{Request: &npb.CreateNetworkRequest{}, Warn: func(note string) { slog.Warn("peerster: " + note) }}
+	c := &config.Network{Request: &npb.CreateNetworkRequest{DefaultJitter: true}, Warn: func(note string) { slog.Warn("peerster: " + note) }}
 	for _, option := range options {
 		if err := option.Apply(c); err != nil {
 			return nil, err
@@ -173,10 +173,20 @@ func WithEncryption() NetworkOption {
 	return creationOption(func(r *npb.CreateNetworkRequest) { r.Encrypted = true })
 }
 
-// WithDelay sets the latency of every link. Unlike a [Delay] fault, it cannot be healed.
-func WithDelay(delay time.Duration) NetworkOption {
+// WithDelay sets the latency of every link. With [WithMaxDelay], each packet's latency is drawn from a range. A [Delay]
+// fault adds to this latency, and [Network.Heal] does not remove it.
+//
+// On the emulated engine, the default is 1 to 5 ms, so that different seeds produce different orders of events. With
+// WithDelay(0), packets take no time.
+//
+//	peerster.WithDelay(10*time.Millisecond, peerster.WithMaxDelay(50*time.Millisecond))
+func WithDelay(delay time.Duration, options ...FaultOption) NetworkOption {
+	fault := Delay(delay, options...)
+	if fault.err != nil || fault.message.Selection != nil {
+		return invalidOption("WithDelay accepts only one WithMaxDelay option: use AddFaults to delay specific links")
+	}
 	return creationOption(func(r *npb.CreateNetworkRequest) {
-		r.Links = &npb.LinkSettings{Delay: constantDelay(delay), Loss: r.Links.GetLoss()}
+		r.Links = &npb.LinkSettings{Delay: fault.message.GetDelay(), Loss: r.Links.GetLoss()}
 	})
 }
 

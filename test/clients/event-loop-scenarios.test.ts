@@ -96,7 +96,7 @@ describe.each([
   ['in process', (options: NetworkOptions) => Network.create(connectInProcess(), toCreateRequest(options))],
 ])('EventLoop %s', (_, open) => {
   test.each(SCENARIOS)('$name', async ({ network: { cluster, ...options }, steps, trace = [], error = '^$' }) => {
-    await using network = await open({ ...options, seed: 1, ...(cluster && { join: ['n1'] }) });
+    await using network = await open({ ...options, seed: 1, delay: 0, ...(cluster && { join: ['n1'] }) });
     if (cluster) await network.awaitConverged();
     await using loop = new EventLoop(network);
     const interpreter = new Interpreter(network, loop, await loop.time());

@@ -2409,7 +2409,8 @@ func (x *EdgeList) GetLinks() []*NetworkLink {
 // The baseline characteristics of all links. Unlike faults, these settings are not affected by HealFaults.
 type LinkSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Optional. The latency of each link. If unset, no latency is added.
+	// Optional. The latency of each link. If unset, no latency is added, except by
+	// `CreateNetworkRequest.default_jitter`.
 	Delay *DelayFault `protobuf:"bytes,1,opt,name=delay,proto3" json:"delay,omitempty"`
 	// Optional. The probability that a datagram is lost, from 0 to 1. The default is 0.
 	Loss          float64 `protobuf:"fixed64,2,opt,name=loss,proto3" json:"loss,omitempty"`
@@ -2544,7 +2545,12 @@ type CreateNetworkRequest struct {
 	PrivateDirectory bool `protobuf:"varint,26,opt,name=private_directory,json=privateDirectory,proto3" json:"private_directory,omitempty"`
 	// Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
 	// ignored if `open_existing` finds a network.
-	DefaultSeed   *uint64 `protobuf:"varint,27,opt,name=default_seed,json=defaultSeed,proto3,oneof" json:"default_seed,omitempty"`
+	DefaultSeed *uint64 `protobuf:"varint,27,opt,name=default_seed,json=defaultSeed,proto3,oneof" json:"default_seed,omitempty"`
+	// Optional. If true, the links of an emulated network delay each datagram by 1 to 5 ms, so that different seeds
+	// produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
+	// remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
+	// `open_existing` finds a network. The client libraries set this field.
+	DefaultJitter bool `protobuf:"varint,28,opt,name=default_jitter,json=defaultJitter,proto3" json:"default_jitter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2781,6 +2787,13 @@ func (x *CreateNetworkRequest) GetDefaultSeed() uint64 {
 		return *x.DefaultSeed
 	}
 	return 0
+}
+
+func (x *CreateNetworkRequest) GetDefaultJitter() bool {
+	if x != nil {
+		return x.DefaultJitter
+	}
+	return false
 }
 
 type isCreateNetworkRequest_Shape interface {
@@ -11019,7 +11032,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xd1\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xf8\n" +
 	"\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
@@ -11051,7 +11064,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x04tags\x18\x18 \x03(\v20.peerster.v1alpha.CreateNetworkRequest.TagsEntryR\x04tags\x12\x1c\n" +
 	"\tencrypted\x18\x19 \x01(\bR\tencrypted\x12+\n" +
 	"\x11private_directory\x18\x1a \x01(\bR\x10privateDirectory\x12&\n" +
-	"\fdefault_seed\x18\x1b \x01(\x04H\x02R\vdefaultSeed\x88\x01\x01\x1a;\n" +
+	"\fdefault_seed\x18\x1b \x01(\x04H\x02R\vdefaultSeed\x88\x01\x01\x12%\n" +
+	"\x0edefault_jitter\x18\x1c \x01(\bR\rdefaultJitter\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +

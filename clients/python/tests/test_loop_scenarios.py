@@ -131,7 +131,7 @@ def test_scenario(create_network: StartNetwork, scenario: dict[str, Any], client
             await Interpreter(network, loop, await loop.time(), trace).run(scenario["steps"])
 
     expectation = pytest.raises(PeersterError, match=scenario["error"]) if "error" in scenario else nullcontext()
-    with create_network(None, seed=1, **options) as network, expectation:
+    with create_network(None, seed=1, delay=0, **options) as network, expectation:
         if "join" in options:
             network.await_converged()
         if client == "asyncio":

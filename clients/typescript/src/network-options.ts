@@ -87,8 +87,12 @@ export interface NetworkOptions {
   readonly tags?: Readonly<Record<string, string>>;
   /** Whether the nodes share a cluster key and encrypt all datagrams. */
   readonly encrypted?: boolean;
-  /** Latency of every link, in milliseconds. */
-  readonly delay?: number | undefined;
+  /**
+   * Latency of every link, in milliseconds, or a range such as `[10, 50]` from which each packet's latency is drawn.
+   * With 0, packets take no time. Delay faults add to this latency. Default: `[1, 5]` on the emulated engine, so that
+   * different seeds produce different orders of events.
+   */
+  readonly delay?: number | readonly [min: number, max: number] | undefined;
   /** Packet loss probability of every link, from 0 to 1. */
   readonly loss?: number | undefined;
   /** Number of output lines to retain per node for `Network.output`. */
@@ -127,6 +131,7 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
     files: readFiles(options),
     strategy: isCustomStrategy(strategy) ? resolve(strategy) : strategy,
     join: [join].flat(),
+    defaultJitter: true,
     ...(engine !== undefined && { engine: ENGINES[parseEngine(engine, 'engine')] }),
     ...(seed !== undefined && { seed: BigInt(seed) }),
     ...((delay ?? loss) !== undefined && { links: toLinkSettings(delay, loss) }),
@@ -165,9 +170,14 @@ function readFiles({ file = '', files = [] }: NetworkOptions): Record<string, Ui
   return Object.fromEntries(files.map((path) => [path, readFileSync(resolve(dirname(file), path))]));
 }
 
-function toLinkSettings(delay: number | undefined, loss = 0): DeepPartial<CreateNetworkRequest>['links'] {
+function toLinkSettings(delay: NetworkOptions['delay'], loss = 0): DeepPartial<CreateNetworkRequest>['links'] {
   if (delay === undefined) return { loss };
-  return { loss, delay: { distribution: { $case: 'constant', value: toDuration(delay) } } };
+  if (!Array.isArray(delay))
+    return { loss, delay: { distribution: { $case: 'constant', value: toDuration(delay as number) } } };
+  if (delay.length !== 2)
+    throw invalidRequestError(`invalid delay [${delay.join(', ')}]: must be a number or a range such as [10, 50]`);
+  const value = { min: toDuration(delay[0]), max: toDuration(delay[1]) };
+  return { loss, delay: { distribution: { $case: 'uniform', value } } };
 }
 
 function toProgram(external: string | DeepPartial<ExternalProgram>): DeepPartial<ExternalProgram> {

@@ -22,7 +22,7 @@ import {
 } from '../engines/fault-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
-import { type LinkFault, validateFaultDuration } from '../scenario/faults/fault.js';
+import { faultDefinition, type LinkFault, validateFaultDuration } from '../scenario/faults/fault.js';
 import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
@@ -99,12 +99,30 @@ export function readFault(
   };
 }
 
-/** Converts link settings to the base faults that apply to all links from the start. Throws INVALID_REQUEST. */
-export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> = {}): LinkFault[] {
+/**
+ * The latency of a test's network unless the test chooses another. Without latency, simultaneous events have the same
+ * order for every seed. The explicit ID leaves `delay-1` for the test's first delay fault.
+ */
+export const DEFAULT_JITTER: LinkFault = {
+  id: 'default-jitter',
+  on: { links: 'all' },
+  fault: { kind: 'delay', distribution: 'uniform', min: 1, max: 5 },
+};
+
+/**
+ * Converts link settings to the base faults that apply to all links from the start. A setting of 0 needs no fault.
+ * Throws INVALID_REQUEST.
+ */
+export function readLinkSettings(settings: api.LinkSettings | undefined, hasDefaultJitter: boolean): LinkFault[] {
+  const { delay, loss = 0 } = settings ?? {};
   const kinds: api.Fault['kind'][] = [];
   if (delay !== undefined) kinds.push({ $case: 'delay', value: delay });
-  if (loss !== 0) kinds.push({ $case: 'loss', value: loss });
-  return kinds.map((kind) => ({ on: { links: 'all' }, fault: readFaultKind(kind) }));
+  kinds.push({ $case: 'loss', value: loss });
+  const faults = kinds
+    .map(readFaultKind)
+    .filter((fault) => faultDefinition(fault).isNeutral?.(fault) !== true)
+    .map((fault): LinkFault => ({ on: { links: 'all' }, fault }));
+  return hasDefaultJitter && delay === undefined ? [DEFAULT_JITTER, ...faults] : faults;
 }
 
 function readFaultDuration(duration: Duration): number {

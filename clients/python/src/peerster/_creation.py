@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TypedDict
 
 from peerster import _requests as to
+from peerster import faults
 from peerster._program import find_program
 from peerster._requests import Seconds
 from peerster.enums import Engine, EngineName, ProgramInterface, ProgramInterfaceName, StrategyName
@@ -108,7 +109,7 @@ class CreationKeywords(TypedDict, total=False):
     membership: bool
     tags: Mapping[str, str] | None
     encrypted: bool
-    delay: Seconds | None
+    delay: Seconds | tuple[Seconds, Seconds] | None
     loss: float | None
     max_output_lines: int
     external: ExternalProgramOrDirectory | None
@@ -145,7 +146,7 @@ def build_create_request(
     membership: bool = False,
     tags: Mapping[str, str] | None = None,
     encrypted: bool = False,
-    delay: Seconds | None = None,
+    delay: Seconds | tuple[Seconds, Seconds] | None = None,
     loss: float | None = None,
     max_output_lines: int = 0,
     external: ExternalProgramOrDirectory | None = None,
@@ -175,8 +176,8 @@ def build_create_request(
         return request
     if files:
         raise ValueError("files requires file: pass the network file that references these files")
-    links = pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss or 0)
-    request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links))
+    links = pb.LinkSettings(delay=None if delay is None else _delay_message(delay), loss=loss or 0)
+    request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links, default_jitter=True))
     node_count = _DEFAULT_NODE_COUNT if nodes is None else nodes
     if topology is None or isinstance(topology, str):
         request.topology.CopyFrom(pb.Topology(name=topology or "", nodes=node_count))
@@ -206,6 +207,14 @@ def server_flags(
 def server_command(program_path: str | None) -> list[str]:
     """Returns the command that starts a network server on a free port."""
     return [*find_program(program_path), "network", "serve", "--port", "0", "--ready"]
+
+
+def _delay_message(delay: Seconds | tuple[Seconds, Seconds]) -> pb.DelayFault:
+    if not isinstance(delay, Sequence):
+        return faults.delay(delay).delay
+    if len(delay) != 2:
+        raise ValueError(f"invalid delay {delay!r}: must be a duration or a pair such as (0.001, 0.01)")
+    return faults.delay(*delay).delay
 
 
 def _is_custom_strategy(strategy: str | os.PathLike[str]) -> bool:

@@ -13,6 +13,7 @@ export type GradeFunction = (network: Network) => Promise<readonly string[]>;
 
 /**
  * Starts a network, runs `check` on it, and grades the nodes by the returned failures and their protocol violations.
+ * The `delay` option defaults to 0.
  *
  * A program that fails to build or start counts as a failure, as does an error for which
  * `PeersterError.isNodeFailure` is true. Any other error is rethrown. If the server cannot identify the node in the
@@ -30,7 +31,9 @@ export type GradeFunction = (network: Network) => Promise<readonly string[]>;
  */
 export async function grade(options: NetworkOptions, check: GradeFunction): Promise<RunResult> {
   try {
-    await using network = await startNetwork(options);
+    await using network = await startNetwork(
+      options.file === undefined ? { ...options, delay: options.delay ?? 0 } : options,
+    );
     return await network.result({ failures: await runCheck(network, check) });
   } catch (error) {
     if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;

@@ -1172,7 +1172,10 @@ export interface EdgeList {
 
 /** The baseline characteristics of all links. Unlike faults, these settings are not affected by HealFaults. */
 export interface LinkSettings {
-  /** Optional. The latency of each link. If unset, no latency is added. */
+  /**
+   * Optional. The latency of each link. If unset, no latency is added, except by
+   * `CreateNetworkRequest.default_jitter`.
+   */
   delay:
     | DelayFault
     | undefined;
@@ -1318,7 +1321,16 @@ export interface CreateNetworkRequest {
    * Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
    * ignored if `open_existing` finds a network.
    */
-  defaultSeed?: bigint | undefined;
+  defaultSeed?:
+    | bigint
+    | undefined;
+  /**
+   * Optional. If true, the links of an emulated network delay each datagram by 1 to 5 ms, so that different seeds
+   * produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
+   * remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
+   * `open_existing` finds a network. The client libraries set this field.
+   */
+  defaultJitter: boolean;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -5841,6 +5853,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     encrypted: false,
     privateDirectory: false,
     defaultSeed: undefined,
+    defaultJitter: false,
   };
 }
 
@@ -5934,6 +5947,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         throw new globalThis.Error("value provided for field message.defaultSeed of type uint64 too large");
       }
       writer.uint32(216).uint64(message.defaultSeed);
+    }
+    if (message.defaultJitter !== false) {
+      writer.uint32(224).bool(message.defaultJitter);
     }
     return writer;
   },
@@ -6176,6 +6192,14 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.defaultSeed = reader.uint64() as bigint;
             continue;
           }
+          case 28: {
+            if (tag !== 224) {
+              break;
+            }
+
+            message.defaultJitter = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6283,6 +6307,11 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         : isSet(object.default_seed)
         ? BigInt(object.default_seed)
         : undefined,
+      defaultJitter: isSet(object.defaultJitter)
+        ? globalThis.Boolean(object.defaultJitter)
+        : isSet(object.default_jitter)
+        ? globalThis.Boolean(object.default_jitter)
+        : false,
     };
   },
 
@@ -6384,6 +6413,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.defaultSeed !== undefined) {
       obj.defaultSeed = message.defaultSeed.toString();
     }
+    if (message.defaultJitter !== false) {
+      obj.defaultJitter = message.defaultJitter;
+    }
     return obj;
   },
 
@@ -6471,6 +6503,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     message.defaultSeed = (object.defaultSeed !== undefined && object.defaultSeed !== null)
       ? BigInt(object.defaultSeed)
       : undefined;
+    message.defaultJitter = object.defaultJitter ?? false;
     return message;
   },
 };

@@ -7,6 +7,7 @@ import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { explain } from '../methods/explain.js';
+import { DEFAULT_JITTER } from '../network-messages.js';
 import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
 import { type SampledMessage, sampleMessages } from './message-sample.js';
 import { type Change, describeActiveFault, MAX_NAMES, MEMBER_WINDOW_MS, shortenPayload } from './timeline-recorder.js';
@@ -50,7 +51,10 @@ export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hoste
 };
 
 function describeConditions({ engine, faults, clockOffsets }: HostedNetwork): string[] {
-  const baseline = faults.listBaseline().map(describeActiveFault);
+  const baseline = faults
+    .listBaseline()
+    .filter(({ id }) => id !== DEFAULT_JITTER.id)
+    .map(describeActiveFault);
   const lines = baseline.length === 0 ? [] : [`links: ${formatNames(baseline)}`];
   if (clockOffsets.size === 0) return lines;
   const offsets = Array.from(clockOffsets, ([name, ms]) => `${name} ${ms < 0 ? '' : '+'}${formatSeconds(ms)}`);

@@ -203,7 +203,7 @@ async function findExisting(
   const found = await networks.findWhenReady(request.name);
   if (found?.request === undefined) return found;
   const original = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
-  const compared = { ...request, openExisting: false, defaultSeed: undefined };
+  const compared = { ...request, openExisting: false, defaultSeed: undefined, defaultJitter: false };
   const requested = CreateNetworkRequest.toJSON(compared) as Record<string, unknown>;
   const other = Object.keys(requested).filter(
     (field) => ![toSortedJson(original[field]), '{}'].includes(toSortedJson(requested[field])),
@@ -253,7 +253,7 @@ function* readScenario(
     ...readClusterKeys(request),
     ...(yield* readGraph(request, engine, policy, memory)),
     settings: checkSettings(settings),
-    links: readLinkSettings(links),
+    links: readLinkSettings(links, request.defaultJitter && engine === 'emulated'),
     strategy: readStrategy(strategy, policy),
     programs: [...programs, ...programsToPrepare(request, engine, policy)],
     storage: request.storage ? RELIABLE_DISK : undefined,

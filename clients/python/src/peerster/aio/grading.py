@@ -28,7 +28,7 @@ async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunRes
 
     Args:
         scenario: A function that takes the network and produces a description of each failure that it finds.
-        **options: Arguments for ``Network.start``.
+        **options: Arguments for ``Network.start``. ``delay`` defaults to 0.
 
     Raises:
         PeersterError: A call failed for a reason that is not attributable to the nodes.
@@ -43,6 +43,8 @@ async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunRes
         result = await grade(scenario, topology="ring", nodes=10, external="students/ann")
         sys.exit(result.exit_code)
     """
+    if options.get("file") is None and options.get("delay") is None:
+        options["delay"] = 0
     try:
         async with await Network.start(**options) as network:
             return await network.result(*await _collect_failures(scenario, network))

@@ -29,7 +29,7 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
 
     Args:
         scenario: A function that takes the network and produces a description of each failure that it finds.
-        **options: Arguments for ``Network.start``.
+        **options: Arguments for ``Network.start``. ``delay`` defaults to 0.
 
     Raises:
         PeersterError: A call failed for a reason that is not attributable to the nodes.
@@ -44,6 +44,8 @@ def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
         result = grade(scenario, topology="ring", nodes=10, external="students/ann")
         sys.exit(result.exit_code)
     """
+    if options.get("file") is None and options.get("delay") is None:
+        options["delay"] = 0
     try:
         with Network.start(**options) as network:
             return network.result(*_collect_failures(scenario, network))

@@ -150,7 +150,9 @@ class Network:
             membership: If true, the nodes keep member lists and detect failures over the links of ``topology``.
             tags: Initial tags of every node. Requires ``join`` or ``membership``.
             encrypted: If true, the nodes share a cluster key and encrypt all datagrams.
-            delay: Latency of every link, in seconds.
+            delay: Latency of every link, in seconds, or a range such as ``(0.01, 0.05)`` from which each packet's
+                latency is drawn. On the emulated engine, it defaults to 1 to 5 ms, so that different seeds produce
+                different orders of events. With 0, packets take no time. Delay faults add to this latency.
             loss: Packet loss probability of every link, from 0 to 1.
             max_output_lines: Number of output lines to retain per node for ``output``.
             external: External program that every node runs, or its directory (docs/guides/external-nodes.md).

@@ -1272,7 +1272,9 @@ class LinkSettings(google.protobuf.message.Message):
     """Optional. The probability that a datagram is lost, from 0 to 1. The default is 0."""
     @property
     def delay(self) -> global___DelayFault:
-        """Optional. The latency of each link. If unset, no latency is added."""
+        """Optional. The latency of each link. If unset, no latency is added, except by
+        `CreateNetworkRequest.default_jitter`.
+        """
 
     def __init__(
         self,
@@ -1366,6 +1368,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     ENCRYPTED_FIELD_NUMBER: builtins.int
     PRIVATE_DIRECTORY_FIELD_NUMBER: builtins.int
     DEFAULT_SEED_FIELD_NUMBER: builtins.int
+    DEFAULT_JITTER_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
     engine: global___NetworkEngine.ValueType
@@ -1432,6 +1435,12 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     default_seed: builtins.int
     """Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
     ignored if `open_existing` finds a network.
+    """
+    default_jitter: builtins.bool
+    """Optional. If true, the links of an emulated network delay each datagram by 1 to 5 ms, so that different seeds
+    produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
+    remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
+    `open_existing` finds a network. The client libraries set this field.
     """
     @property
     def topology(self) -> global___Topology:
@@ -1522,9 +1531,10 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         encrypted: builtins.bool = ...,
         private_directory: builtins.bool = ...,
         default_seed: builtins.int | None = ...,
+        default_jitter: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_default_seed", b"_default_seed"]) -> typing.Literal["default_seed"] | None: ...
     @typing.overload
