@@ -1,4 +1,4 @@
-// This file defines the faults that Network.AddFaults injects.
+// This file defines the faults that Network.AddFaults injects, and the options of Network.InjectRandomFaults.
 
 package peerster
 
@@ -164,4 +164,51 @@ func MTU(bytes uint64, options ...FaultOption) Fault {
 // Slow returns a fault that adds a delay to each packet that the named nodes send or receive.
 func Slow(delay time.Duration, names ...string) Fault {
 	return newFault(&npb.Fault{Kind: &npb.Fault_Slow{Slow: &npb.SlowFault{Delay: durationpb.New(delay)}}}, At(names...))
+}
+
+// FaultKind is a kind of fault that [Network.InjectRandomFaults] can draw.
+type FaultKind string
+
+// Fault kinds, for [WithFaultKinds].
+const (
+	// FaultPartition separates groups of nodes, in one or both directions.
+	FaultPartition FaultKind = "partition"
+	// FaultCrash kills nodes and restarts them as [Network.Restart] does.
+	FaultCrash FaultKind = "crash"
+	// FaultPause pauses and resumes nodes.
+	FaultPause FaultKind = "pause"
+	// FaultLoss drops some packets.
+	FaultLoss FaultKind = "loss"
+	// FaultDuplication duplicates some packets.
+	FaultDuplication FaultKind = "duplication"
+	// FaultDelay delays and reorders packets.
+	FaultDelay FaultKind = "delay"
+)
+
+// RandomFaultOption configures [Network.InjectRandomFaults].
+type RandomFaultOption func(*npb.RandomFaults) error
+
+// WithFaultKinds restricts random faults to the given kinds. By default, all kinds are allowed.
+func WithFaultKinds(kinds ...FaultKind) RandomFaultOption {
+	return func(faults *npb.RandomFaults) error {
+		if len(kinds) == 0 {
+			return invalidRequest("no fault kinds given: pass at least one kind, or omit WithFaultKinds to allow all")
+		}
+		for _, kind := range kinds {
+			faults.Kinds = append(faults.Kinds, string(kind))
+		}
+		return nil
+	}
+}
+
+// WithFaultNodes restricts random faults to the named nodes and their links. Other nodes can be on either side of a
+// partition. By default, all nodes are affected.
+func WithFaultNodes(names ...string) RandomFaultOption {
+	return func(faults *npb.RandomFaults) error {
+		if faults.Nodes != nil {
+			return invalidRequest("WithFaultNodes was given twice: pass all names to one call")
+		}
+		faults.Nodes = selectNodes(names...)
+		return nil
+	}
 }

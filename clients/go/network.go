@@ -299,6 +299,25 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 	return ids[0], nil
 }
 
+// InjectRandomFaults schedules random faults for the given duration of network time, and returns immediately.
+//
+// The seed determines the faults. Each call uses a random subset of the kinds. The faults last from a millisecond to
+// several seconds and can overlap. At the end, these faults are healed and their nodes run again. The caller's own faults
+// remain, and nodes that the caller kills or pauses stay that way. InjectRandomFaults fails with reason INVALID_REQUEST
+// if a kind is unknown or the duration is not positive.
+//
+//	err := network.InjectRandomFaults(ctx, 10*time.Second, peerster.WithFaultNodes("n1..n3"))
+func (n *Network) InjectRandomFaults(ctx context.Context, duration time.Duration, options ...RandomFaultOption) error {
+	faults := &npb.RandomFaults{Duration: durationpb.New(duration)}
+	for _, option := range options {
+		if err := option(faults); err != nil {
+			return err
+		}
+	}
+	_, err := n.RPC.RunTimeline(ctx, &npb.RunTimelineRequest{Network: n.name, RandomFaults: faults})
+	return wrap(err)
+}
+
 // Heal removes the faults with the given IDs, or all faults if no ID is given. It fails with reason UNKNOWN_FAULT if an
 // ID never existed.
 func (n *Network) Heal(ctx context.Context, ids ...string) error {

@@ -215,3 +215,35 @@ func freeAddress(t *testing.T) string {
 	defer free.Close()
 	return free.Addr().String()
 }
+
+func TestWithDelayReplacesTheDefaultJitter(t *testing.T) {
+	t.Parallel()
+	for expected, option := range map[string]peerster.NetworkOption{
+		"[delay of 1-5 ms on all links]": peerster.WithLoss(0),
+		"[]":                             peerster.WithDelay(0),
+		"[delay of 0-9 ms on all links]": peerster.WithDelay(0, peerster.WithMaxDelay(9*time.Millisecond)),
+	} {
+		var descriptions []string
+		for _, fault := range must(createNetwork(t, option).Info(testContext(t)))(t).Baseline {
+			descriptions = append(descriptions, fault.Description)
+		}
+		expectEqual(t, descriptions, expected)
+	}
+	_, err := peerster.StartNetwork(testContext(t), peerster.WithDelay(0, peerster.At("n1")))
+	expectFailure(t, err, "WithDelay accepts only")
+}
+
+func TestRandomFaultsRestartOnlyTheSelectedApplications(t *testing.T) {
+	t.Parallel()
+	ctx, network, loop := createLoop(t)
+	var starts []string
+	startWith(t, loop, func(app *peerster.Application) { starts = append(starts, app.Name()) })
+	crashes := peerster.WithFaultKinds(peerster.FaultCrash)
+	check(t, network.InjectRandomFaults(ctx, 10*time.Second, crashes, peerster.WithFaultNodes("n2")))
+	check(t, loop.RunFor(ctx, 10*time.Second))
+	expectEqual(t, slices.Compact(starts[3:]), "[n2]")
+	expectEqual(t, must(network.Info(ctx))(t).Network.UpNodeCount, 3)
+	expectFailure(t, network.InjectRandomFaults(ctx, 0), "at least 1 ms")
+	expectFailure(t, network.InjectRandomFaults(ctx, time.Second, peerster.WithFaultKinds()), "no fault kinds")
+	expectFailure(t, network.InjectRandomFaults(ctx, time.Second, peerster.WithFaultNodes()), "no nodes")
+}

@@ -5123,14 +5123,16 @@ type RunTimelineRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the network. Can be empty if the server has exactly one network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	// Required. The actions to schedule, in any order. If `defer_validation` is set, entries with the same time run in
-	// the order given.
+	// The actions to schedule, in any order. Required unless `random_faults` is set. If `defer_validation` is set, entries
+	// with the same time run in the order given.
 	Entries []*TimelineEntry `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
 	// reported in `Network.failure`. Set this field when running a replay.
 	DeferValidation bool `protobuf:"varint,3,opt,name=defer_validation,json=deferValidation,proto3" json:"defer_validation,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`.
+	RandomFaults  *RandomFaults `protobuf:"bytes,4,opt,name=random_faults,json=randomFaults,proto3" json:"random_faults,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunTimelineRequest) Reset() {
@@ -5184,10 +5186,89 @@ func (x *RunTimelineRequest) GetDeferValidation() bool {
 	return false
 }
 
+func (x *RunTimelineRequest) GetRandomFaults() *RandomFaults {
+	if x != nil {
+		return x.RandomFaults
+	}
+	return nil
+}
+
+// A schedule of random faults, which starts immediately.
+//
+// Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
+// overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
+//
+// Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
+// succeed for a node that a random fault has stopped, and the node then stays down or paused.
+type RandomFaults struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms.
+	Duration *durationpb.Duration `protobuf:"bytes,1,opt,name=duration,proto3" json:"duration,omitempty"`
+	// Optional. The allowed kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. If empty, all kinds
+	// are allowed. A crashed node restarts with NODE_MEMORY_LOST.
+	Kinds []string `protobuf:"bytes,2,rep,name=kinds,proto3" json:"kinds,omitempty"`
+	// Optional. The nodes that can crash or pause, and whose links can lose, duplicate or delay datagrams. A partition
+	// separates at least one of these nodes, and other nodes can be on either side. The default is all current nodes.
+	Nodes         *NodeSelection `protobuf:"bytes,3,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RandomFaults) Reset() {
+	*x = RandomFaults{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RandomFaults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RandomFaults) ProtoMessage() {}
+
+func (x *RandomFaults) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RandomFaults.ProtoReflect.Descriptor instead.
+func (*RandomFaults) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *RandomFaults) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *RandomFaults) GetKinds() []string {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *RandomFaults) GetNodes() *NodeSelection {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
 // Response message for NetworkService.RunTimeline.
 type RunTimelineResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The network time at which the last action is due.
+	// The network time at which the last action is due, or at which the random faults end.
 	EndTime *durationpb.Duration `protobuf:"bytes,1,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// A warning for each scheduled fault that will have no effect, for example because the selected nodes are not linked.
 	// Clients should show these notes to the user.
@@ -5198,7 +5279,7 @@ type RunTimelineResponse struct {
 
 func (x *RunTimelineResponse) Reset() {
 	*x = RunTimelineResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5291,7 @@ func (x *RunTimelineResponse) String() string {
 func (*RunTimelineResponse) ProtoMessage() {}
 
 func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5304,7 @@ func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineResponse.ProtoReflect.Descriptor instead.
 func (*RunTimelineResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RunTimelineResponse) GetEndTime() *durationpb.Duration {
@@ -5253,7 +5334,7 @@ type AdvanceRequest struct {
 
 func (x *AdvanceRequest) Reset() {
 	*x = AdvanceRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5265,7 +5346,7 @@ func (x *AdvanceRequest) String() string {
 func (*AdvanceRequest) ProtoMessage() {}
 
 func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5278,7 +5359,7 @@ func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AdvanceRequest) GetNetwork() string {
@@ -5306,7 +5387,7 @@ type AdvanceResponse struct {
 
 func (x *AdvanceResponse) Reset() {
 	*x = AdvanceResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +5399,7 @@ func (x *AdvanceResponse) String() string {
 func (*AdvanceResponse) ProtoMessage() {}
 
 func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5331,7 +5412,7 @@ func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AdvanceResponse) GetTime() *durationpb.Duration {
@@ -5351,7 +5432,7 @@ type ConvergedCondition struct {
 
 func (x *ConvergedCondition) Reset() {
 	*x = ConvergedCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5363,7 +5444,7 @@ func (x *ConvergedCondition) String() string {
 func (*ConvergedCondition) ProtoMessage() {}
 
 func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5376,7 +5457,7 @@ func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConvergedCondition.ProtoReflect.Descriptor instead.
 func (*ConvergedCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
 }
 
 // A condition that is met when specific rumors have been delivered to a set of nodes.
@@ -5393,7 +5474,7 @@ type DeliveredCondition struct {
 
 func (x *DeliveredCondition) Reset() {
 	*x = DeliveredCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5486,7 @@ func (x *DeliveredCondition) String() string {
 func (*DeliveredCondition) ProtoMessage() {}
 
 func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5418,7 +5499,7 @@ func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredCondition.ProtoReflect.Descriptor instead.
 func (*DeliveredCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DeliveredCondition) GetNodes() *NodeSelection {
@@ -5448,7 +5529,7 @@ type EventCondition struct {
 
 func (x *EventCondition) Reset() {
 	*x = EventCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5541,7 @@ func (x *EventCondition) String() string {
 func (*EventCondition) ProtoMessage() {}
 
 func (x *EventCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5554,7 @@ func (x *EventCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventCondition.ProtoReflect.Descriptor instead.
 func (*EventCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *EventCondition) GetFilter() *NetworkEventFilter {
@@ -5511,7 +5592,7 @@ type RunUntilRequest struct {
 
 func (x *RunUntilRequest) Reset() {
 	*x = RunUntilRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5523,7 +5604,7 @@ func (x *RunUntilRequest) String() string {
 func (*RunUntilRequest) ProtoMessage() {}
 
 func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5536,7 +5617,7 @@ func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilRequest.ProtoReflect.Descriptor instead.
 func (*RunUntilRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RunUntilRequest) GetNetwork() string {
@@ -5625,7 +5706,7 @@ type RunUntilResponse struct {
 
 func (x *RunUntilResponse) Reset() {
 	*x = RunUntilResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5637,7 +5718,7 @@ func (x *RunUntilResponse) String() string {
 func (*RunUntilResponse) ProtoMessage() {}
 
 func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5650,7 +5731,7 @@ func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilResponse.ProtoReflect.Descriptor instead.
 func (*RunUntilResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RunUntilResponse) GetConditionMet() bool {
@@ -5697,7 +5778,7 @@ type RunEventLoopRequest struct {
 
 func (x *RunEventLoopRequest) Reset() {
 	*x = RunEventLoopRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5709,7 +5790,7 @@ func (x *RunEventLoopRequest) String() string {
 func (*RunEventLoopRequest) ProtoMessage() {}
 
 func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5722,7 +5803,7 @@ func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopRequest.ProtoReflect.Descriptor instead.
 func (*RunEventLoopRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RunEventLoopRequest) GetConsumedEventCount() uint32 {
@@ -5859,7 +5940,7 @@ type OpenLoop struct {
 
 func (x *OpenLoop) Reset() {
 	*x = OpenLoop{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5871,7 +5952,7 @@ func (x *OpenLoop) String() string {
 func (*OpenLoop) ProtoMessage() {}
 
 func (x *OpenLoop) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5884,7 +5965,7 @@ func (x *OpenLoop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenLoop.ProtoReflect.Descriptor instead.
 func (*OpenLoop) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *OpenLoop) GetNetwork() string {
@@ -5915,7 +5996,7 @@ type StartApplications struct {
 
 func (x *StartApplications) Reset() {
 	*x = StartApplications{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5927,7 +6008,7 @@ func (x *StartApplications) String() string {
 func (*StartApplications) ProtoMessage() {}
 
 func (x *StartApplications) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5940,7 +6021,7 @@ func (x *StartApplications) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartApplications.ProtoReflect.Descriptor instead.
 func (*StartApplications) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *StartApplications) GetFactoryId() uint32 {
@@ -5977,7 +6058,7 @@ type NextEvents struct {
 
 func (x *NextEvents) Reset() {
 	*x = NextEvents{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5989,7 +6070,7 @@ func (x *NextEvents) String() string {
 func (*NextEvents) ProtoMessage() {}
 
 func (x *NextEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6002,7 +6083,7 @@ func (x *NextEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextEvents.ProtoReflect.Descriptor instead.
 func (*NextEvents) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *NextEvents) GetWait() bool {
@@ -6052,7 +6133,7 @@ type LoopTimer struct {
 
 func (x *LoopTimer) Reset() {
 	*x = LoopTimer{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6064,7 +6145,7 @@ func (x *LoopTimer) String() string {
 func (*LoopTimer) ProtoMessage() {}
 
 func (x *LoopTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6077,7 +6158,7 @@ func (x *LoopTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopTimer.ProtoReflect.Descriptor instead.
 func (*LoopTimer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *LoopTimer) GetId() uint32 {
@@ -6136,7 +6217,7 @@ type HandlerOutput struct {
 
 func (x *HandlerOutput) Reset() {
 	*x = HandlerOutput{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6148,7 +6229,7 @@ func (x *HandlerOutput) String() string {
 func (*HandlerOutput) ProtoMessage() {}
 
 func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6161,7 +6242,7 @@ func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerOutput.ProtoReflect.Descriptor instead.
 func (*HandlerOutput) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *HandlerOutput) GetTaskId() uint32 {
@@ -6240,7 +6321,7 @@ type BestEffortSend struct {
 
 func (x *BestEffortSend) Reset() {
 	*x = BestEffortSend{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6252,7 +6333,7 @@ func (x *BestEffortSend) String() string {
 func (*BestEffortSend) ProtoMessage() {}
 
 func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6265,7 +6346,7 @@ func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BestEffortSend.ProtoReflect.Descriptor instead.
 func (*BestEffortSend) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *BestEffortSend) GetDestination() string {
@@ -6331,7 +6412,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6343,7 +6424,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6356,7 +6437,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *LogLine) GetLevel() string {
@@ -6394,7 +6475,7 @@ type HandlerCall struct {
 
 func (x *HandlerCall) Reset() {
 	*x = HandlerCall{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6406,7 +6487,7 @@ func (x *HandlerCall) String() string {
 func (*HandlerCall) ProtoMessage() {}
 
 func (x *HandlerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6419,7 +6500,7 @@ func (x *HandlerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerCall.ProtoReflect.Descriptor instead.
 func (*HandlerCall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *HandlerCall) GetTaskId() uint32 {
@@ -6490,7 +6571,7 @@ type RunEventLoopResponse struct {
 
 func (x *RunEventLoopResponse) Reset() {
 	*x = RunEventLoopResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6502,7 +6583,7 @@ func (x *RunEventLoopResponse) String() string {
 func (*RunEventLoopResponse) ProtoMessage() {}
 
 func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6515,7 +6596,7 @@ func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopResponse.ProtoReflect.Descriptor instead.
 func (*RunEventLoopResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RunEventLoopResponse) GetState() *NetworkState {
@@ -6660,7 +6741,7 @@ type NetworkState struct {
 
 func (x *NetworkState) Reset() {
 	*x = NetworkState{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6672,7 +6753,7 @@ func (x *NetworkState) String() string {
 func (*NetworkState) ProtoMessage() {}
 
 func (x *NetworkState) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6685,7 +6766,7 @@ func (x *NetworkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkState.ProtoReflect.Descriptor instead.
 func (*NetworkState) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NetworkState) GetNetworkId() string {
@@ -6722,7 +6803,7 @@ type LoopOpened struct {
 
 func (x *LoopOpened) Reset() {
 	*x = LoopOpened{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6734,7 +6815,7 @@ func (x *LoopOpened) String() string {
 func (*LoopOpened) ProtoMessage() {}
 
 func (x *LoopOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6747,7 +6828,7 @@ func (x *LoopOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpened.ProtoReflect.Descriptor instead.
 func (*LoopOpened) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LoopOpened) GetSeed() uint64 {
@@ -6777,7 +6858,7 @@ type CallResult struct {
 
 func (x *CallResult) Reset() {
 	*x = CallResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6789,7 +6870,7 @@ func (x *CallResult) String() string {
 func (*CallResult) ProtoMessage() {}
 
 func (x *CallResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6802,7 +6883,7 @@ func (x *CallResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
 func (*CallResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *CallResult) GetResponses() [][]byte {
@@ -6834,7 +6915,7 @@ type CallError struct {
 
 func (x *CallError) Reset() {
 	*x = CallError{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6846,7 +6927,7 @@ func (x *CallError) String() string {
 func (*CallError) ProtoMessage() {}
 
 func (x *CallError) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6859,7 +6940,7 @@ func (x *CallError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallError.ProtoReflect.Descriptor instead.
 func (*CallError) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CallError) GetCode() int32 {
@@ -6894,7 +6975,7 @@ type LoopEventBatch struct {
 
 func (x *LoopEventBatch) Reset() {
 	*x = LoopEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6906,7 +6987,7 @@ func (x *LoopEventBatch) String() string {
 func (*LoopEventBatch) ProtoMessage() {}
 
 func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6919,7 +7000,7 @@ func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEventBatch.ProtoReflect.Descriptor instead.
 func (*LoopEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LoopEventBatch) GetEvents() []*LoopEvent {
@@ -6953,7 +7034,7 @@ type LoopEvent struct {
 
 func (x *LoopEvent) Reset() {
 	*x = LoopEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6965,7 +7046,7 @@ func (x *LoopEvent) String() string {
 func (*LoopEvent) ProtoMessage() {}
 
 func (x *LoopEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6978,7 +7059,7 @@ func (x *LoopEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEvent.ProtoReflect.Descriptor instead.
 func (*LoopEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *LoopEvent) GetTaskId() uint32 {
@@ -7149,7 +7230,7 @@ type ApplicationStarted struct {
 
 func (x *ApplicationStarted) Reset() {
 	*x = ApplicationStarted{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7161,7 +7242,7 @@ func (x *ApplicationStarted) String() string {
 func (*ApplicationStarted) ProtoMessage() {}
 
 func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7174,7 +7255,7 @@ func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStarted.ProtoReflect.Descriptor instead.
 func (*ApplicationStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ApplicationStarted) GetNode() string {
@@ -7226,7 +7307,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7238,7 +7319,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7251,7 +7332,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -7277,7 +7358,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7289,7 +7370,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7302,7 +7383,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -7319,7 +7400,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7331,7 +7412,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7344,7 +7425,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -7374,7 +7455,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7386,7 +7467,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7399,7 +7480,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -7436,7 +7517,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7448,7 +7529,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7461,7 +7542,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -7515,7 +7596,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7527,7 +7608,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7540,7 +7621,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -7599,7 +7680,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7611,7 +7692,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7624,7 +7705,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -7737,7 +7818,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7749,7 +7830,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7762,7 +7843,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -7800,7 +7881,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7812,7 +7893,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7825,7 +7906,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -7987,7 +8068,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7999,7 +8080,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8012,7 +8093,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -8055,7 +8136,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8067,7 +8148,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8080,7 +8161,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -8135,7 +8216,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8147,7 +8228,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8160,7 +8241,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -8204,7 +8285,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8216,7 +8297,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8229,7 +8310,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -8259,7 +8340,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8271,7 +8352,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8284,7 +8365,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -8316,7 +8397,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8328,7 +8409,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8341,7 +8422,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -8390,7 +8471,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8402,7 +8483,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8415,7 +8496,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -8491,7 +8572,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8503,7 +8584,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8516,7 +8597,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -8565,7 +8646,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8577,7 +8658,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8590,7 +8671,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -8636,7 +8717,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8648,7 +8729,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8661,7 +8742,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -8698,7 +8779,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8710,7 +8791,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8723,7 +8804,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -8768,7 +8849,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8780,7 +8861,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8793,7 +8874,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -8880,7 +8961,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8892,7 +8973,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8905,7 +8986,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -8968,7 +9049,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8980,7 +9061,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8993,7 +9074,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -9074,7 +9155,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9086,7 +9167,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9099,7 +9180,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -9173,7 +9254,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9185,7 +9266,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9198,7 +9279,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -9279,7 +9360,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9291,7 +9372,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9304,7 +9385,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -9341,7 +9422,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9353,7 +9434,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9366,7 +9447,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -9404,7 +9485,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9416,7 +9497,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9429,7 +9510,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -9489,7 +9570,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9501,7 +9582,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9514,7 +9595,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -9558,7 +9639,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9570,7 +9651,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9583,7 +9664,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -9639,7 +9720,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9651,7 +9732,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9664,7 +9745,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -9707,7 +9788,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9719,7 +9800,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9732,7 +9813,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -9755,7 +9836,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9767,7 +9848,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9780,7 +9861,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -9816,7 +9897,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9828,7 +9909,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9841,7 +9922,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -9892,7 +9973,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9904,7 +9985,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9917,7 +9998,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -9981,7 +10062,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9993,7 +10074,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10006,7 +10087,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -10078,7 +10159,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10090,7 +10171,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10103,7 +10184,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -10139,7 +10220,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10151,7 +10232,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10164,7 +10245,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -10261,7 +10342,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10273,7 +10354,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10286,7 +10367,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -10463,7 +10544,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10475,7 +10556,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10488,7 +10569,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -10540,7 +10621,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10552,7 +10633,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10565,7 +10646,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -10597,7 +10678,7 @@ type GetFailureReportRequest struct {
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10609,7 +10690,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10622,7 +10703,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -10662,7 +10743,7 @@ type GetFailureReportResponse struct {
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10674,7 +10755,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10687,7 +10768,7 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
@@ -10722,7 +10803,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10734,7 +10815,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10747,7 +10828,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -10771,7 +10852,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10783,7 +10864,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10796,7 +10877,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -10833,7 +10914,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10845,7 +10926,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10858,7 +10939,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -11209,11 +11290,16 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06unlink\x18\v \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x06unlink\x12;\n" +
 	"\apublish\x18\f \x01(\v2\x1f.peerster.v1alpha.PublishActionH\x00R\apublish\x12\x18\n" +
 	"\x06settle\x18\r \x01(\bH\x00R\x06settleB\b\n" +
-	"\x06action\"\x94\x01\n" +
+	"\x06action\"\xd9\x01\n" +
 	"\x12RunTimelineRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x129\n" +
 	"\aentries\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\aentries\x12)\n" +
-	"\x10defer_validation\x18\x03 \x01(\bR\x0fdeferValidation\"a\n" +
+	"\x10defer_validation\x18\x03 \x01(\bR\x0fdeferValidation\x12C\n" +
+	"\rrandom_faults\x18\x04 \x01(\v2\x1e.peerster.v1alpha.RandomFaultsR\frandomFaults\"\x92\x01\n" +
+	"\fRandomFaults\x125\n" +
+	"\bduration\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x14\n" +
+	"\x05kinds\x18\x02 \x03(\tR\x05kinds\x125\n" +
+	"\x05nodes\x18\x03 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\"a\n" +
 	"\x13RunTimelineResponse\x124\n" +
 	"\bend_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x12\x14\n" +
 	"\x05notes\x18\x02 \x03(\tR\x05notes\"a\n" +
@@ -11753,7 +11839,7 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 137)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -11825,129 +11911,130 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*RestartAction)(nil),                 // 67: peerster.v1alpha.RestartAction
 	(*TimelineEntry)(nil),                 // 68: peerster.v1alpha.TimelineEntry
 	(*RunTimelineRequest)(nil),            // 69: peerster.v1alpha.RunTimelineRequest
-	(*RunTimelineResponse)(nil),           // 70: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 71: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 72: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 73: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 74: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 75: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 76: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 77: peerster.v1alpha.RunUntilResponse
-	(*RunEventLoopRequest)(nil),           // 78: peerster.v1alpha.RunEventLoopRequest
-	(*OpenLoop)(nil),                      // 79: peerster.v1alpha.OpenLoop
-	(*StartApplications)(nil),             // 80: peerster.v1alpha.StartApplications
-	(*NextEvents)(nil),                    // 81: peerster.v1alpha.NextEvents
-	(*LoopTimer)(nil),                     // 82: peerster.v1alpha.LoopTimer
-	(*HandlerOutput)(nil),                 // 83: peerster.v1alpha.HandlerOutput
-	(*BestEffortSend)(nil),                // 84: peerster.v1alpha.BestEffortSend
-	(*LogLine)(nil),                       // 85: peerster.v1alpha.LogLine
-	(*HandlerCall)(nil),                   // 86: peerster.v1alpha.HandlerCall
-	(*RunEventLoopResponse)(nil),          // 87: peerster.v1alpha.RunEventLoopResponse
-	(*NetworkState)(nil),                  // 88: peerster.v1alpha.NetworkState
-	(*LoopOpened)(nil),                    // 89: peerster.v1alpha.LoopOpened
-	(*CallResult)(nil),                    // 90: peerster.v1alpha.CallResult
-	(*CallError)(nil),                     // 91: peerster.v1alpha.CallError
-	(*LoopEventBatch)(nil),                // 92: peerster.v1alpha.LoopEventBatch
-	(*LoopEvent)(nil),                     // 93: peerster.v1alpha.LoopEvent
-	(*ApplicationStarted)(nil),            // 94: peerster.v1alpha.ApplicationStarted
-	(*SetSpeedRequest)(nil),               // 95: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 96: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 97: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 98: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 99: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 100: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 101: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 102: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 103: peerster.v1alpha.NetworkEvent
-	(*MemberEvent)(nil),                   // 104: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 105: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 106: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 107: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 108: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 109: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 110: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 111: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 112: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 113: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 114: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 115: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 116: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 117: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 118: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 119: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 120: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 121: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 122: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 123: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 124: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 125: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 126: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 127: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 128: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 129: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 130: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 131: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 132: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 133: peerster.v1alpha.NetworkReport
-	(*MembershipReport)(nil),              // 134: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 135: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 136: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 137: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 138: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 139: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 140: peerster.v1alpha.Replay
-	nil,                                   // 141: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 142: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 143: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 144: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 145: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 146: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 147: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 148: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 149: peerster.v1.VersionVectorEntry
-	(*peersterv1.Heartbeat)(nil),          // 150: peerster.v1.Heartbeat
-	(*peersterv1.NodeMessage)(nil),        // 151: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 152: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 153: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 154: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 155: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 156: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 157: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 158: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 159: peerster.v1.MemberChangeReason
+	(*RandomFaults)(nil),                  // 70: peerster.v1alpha.RandomFaults
+	(*RunTimelineResponse)(nil),           // 71: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 72: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 73: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 74: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 75: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 76: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 77: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 78: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 79: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 80: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 81: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 82: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 83: peerster.v1alpha.LoopTimer
+	(*HandlerOutput)(nil),                 // 84: peerster.v1alpha.HandlerOutput
+	(*BestEffortSend)(nil),                // 85: peerster.v1alpha.BestEffortSend
+	(*LogLine)(nil),                       // 86: peerster.v1alpha.LogLine
+	(*HandlerCall)(nil),                   // 87: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 88: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 89: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 90: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 91: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 92: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 93: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 94: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 95: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 96: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 97: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 98: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 99: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 100: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 101: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 102: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 103: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 104: peerster.v1alpha.NetworkEvent
+	(*MemberEvent)(nil),                   // 105: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 106: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 107: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 108: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 109: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 110: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 111: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 112: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 113: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 114: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 115: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 116: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 117: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 118: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 119: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 120: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 121: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 122: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 123: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 124: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 125: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 126: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 127: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 128: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 129: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 130: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 131: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 132: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 133: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 134: peerster.v1alpha.NetworkReport
+	(*MembershipReport)(nil),              // 135: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 136: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 137: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 138: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 139: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 140: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 141: peerster.v1alpha.Replay
+	nil,                                   // 142: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 143: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 144: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 145: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 146: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 147: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 148: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 149: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 150: peerster.v1.VersionVectorEntry
+	(*peersterv1.Heartbeat)(nil),          // 151: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 152: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 153: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 154: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 155: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 156: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 157: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 158: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 159: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 160: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	146, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	147, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	147, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	148, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
 	13,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
 	13,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
 	13,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	146, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	147, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
 	16,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
 	17,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
 	18,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	146, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	146, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	146, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	146, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	146, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	146, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	146, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	147, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	147, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	147, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	147, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	147, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	147, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	147, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
 	14,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
 	19,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
 	15,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
 	20,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
 	21,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
 	22,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	146, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	146, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	146, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	146, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	147, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	147, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	147, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	147, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
 	24,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	141, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	142, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
 	25,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
 	12,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
 	15,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
@@ -11955,19 +12042,19 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	27,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
 	28,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
 	26,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	142, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	143, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
 	29,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
 	25,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	143, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	144, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
 	31,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	144, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	145, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
 	10,  // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
 	10,  // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
 	10,  // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
 	11,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
 	12,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
 	23,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	148, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	149, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
 	23,  // 51: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
 	11,  // 52: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
 	12,  // 53: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
@@ -11986,7 +12073,7 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	23,  // 66: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
 	13,  // 67: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 68: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	146, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	147, // 69: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
 	23,  // 70: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
 	66,  // 71: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
 	13,  // 72: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
@@ -11999,180 +12086,183 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	12,  // 79: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
 	65,  // 80: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
 	68,  // 81: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	146, // 82: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	146, // 83: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	146, // 84: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	13,  // 85: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	149, // 86: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	99,  // 87: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	73,  // 88: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	74,  // 89: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	75,  // 90: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	146, // 91: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	146, // 92: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	82,  // 93: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	83,  // 94: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
-	79,  // 95: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	80,  // 96: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	81,  // 97: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	86,  // 98: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	146, // 99: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	13,  // 100: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	146, // 101: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	146, // 102: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	146, // 103: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	84,  // 104: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
-	85,  // 105: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
-	146, // 106: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	88,  // 107: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	92,  // 108: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	89,  // 109: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	90,  // 110: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	91,  // 111: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	150, // 112: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	146, // 113: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	147, // 114: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	91,  // 115: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	93,  // 116: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	94,  // 117: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	90,  // 118: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	151, // 119: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	152, // 120: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	153, // 121: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	154, // 122: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	146, // 123: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	146, // 124: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	149, // 125: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 126: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	155, // 127: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	99,  // 128: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	146, // 129: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	156, // 130: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	102, // 131: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	110, // 132: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	150, // 133: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	103, // 134: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	146, // 135: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	105, // 136: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	106, // 137: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 138: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	107, // 139: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	108, // 140: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	157, // 141: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	104, // 142: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	158, // 143: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	159, // 144: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	146, // 145: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	146, // 146: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	146, // 147: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	109, // 148: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	111, // 149: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	113, // 150: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	114, // 151: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 152: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	12,  // 153: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	117, // 154: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	115, // 155: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	118, // 156: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 157: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	12,  // 158: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	146, // 159: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	146, // 160: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	119, // 161: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	119, // 162: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	124, // 163: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	146, // 164: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	146, // 165: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	133, // 166: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	129, // 167: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	8,   // 168: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	130, // 169: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	145, // 170: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	146, // 171: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	132, // 172: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	131, // 173: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	146, // 174: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	146, // 175: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 176: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	146, // 177: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	135, // 178: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	109, // 179: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	146, // 180: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	134, // 181: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	146, // 182: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	146, // 183: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	9,   // 184: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
-	140, // 185: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	30,  // 186: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	68,  // 187: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	146, // 188: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	30,  // 189: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	33,  // 190: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	35,  // 191: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	37,  // 192: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	39,  // 193: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	41,  // 194: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	43,  // 195: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	45,  // 196: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	47,  // 197: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	49,  // 198: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	51,  // 199: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	53,  // 200: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	55,  // 201: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	57,  // 202: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	59,  // 203: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	61,  // 204: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	63,  // 205: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	69,  // 206: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	71,  // 207: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	76,  // 208: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	78,  // 209: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	95,  // 210: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	97,  // 211: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	100, // 212: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	112, // 213: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	120, // 214: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	122, // 215: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	125, // 216: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	127, // 217: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	138, // 218: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	136, // 219: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	32,  // 220: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	34,  // 221: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	36,  // 222: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	38,  // 223: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	40,  // 224: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	42,  // 225: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	44,  // 226: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	46,  // 227: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	48,  // 228: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	50,  // 229: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	52,  // 230: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	54,  // 231: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	56,  // 232: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	58,  // 233: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	60,  // 234: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	62,  // 235: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	64,  // 236: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	70,  // 237: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	72,  // 238: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	77,  // 239: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	87,  // 240: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	96,  // 241: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	98,  // 242: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	101, // 243: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	116, // 244: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	121, // 245: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	123, // 246: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	126, // 247: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	128, // 248: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	139, // 249: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	137, // 250: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	220, // [220:251] is the sub-list for method output_type
-	189, // [189:220] is the sub-list for method input_type
-	189, // [189:189] is the sub-list for extension type_name
-	189, // [189:189] is the sub-list for extension extendee
-	0,   // [0:189] is the sub-list for field type_name
+	70,  // 82: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
+	147, // 83: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
+	13,  // 84: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
+	147, // 85: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	147, // 86: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	147, // 87: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	13,  // 88: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	150, // 89: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	100, // 90: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	74,  // 91: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	75,  // 92: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	76,  // 93: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	147, // 94: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	147, // 95: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	83,  // 96: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	84,  // 97: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	80,  // 98: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	81,  // 99: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	82,  // 100: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	87,  // 101: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	147, // 102: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	13,  // 103: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	147, // 104: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	147, // 105: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	147, // 106: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	85,  // 107: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	86,  // 108: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	147, // 109: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	89,  // 110: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	93,  // 111: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	90,  // 112: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	91,  // 113: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	92,  // 114: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	151, // 115: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	147, // 116: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	148, // 117: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	92,  // 118: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	94,  // 119: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	95,  // 120: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	91,  // 121: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	152, // 122: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	153, // 123: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	154, // 124: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	155, // 125: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	147, // 126: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	147, // 127: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	150, // 128: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 129: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	156, // 130: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	100, // 131: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	147, // 132: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	157, // 133: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	103, // 134: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	111, // 135: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	151, // 136: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	104, // 137: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	147, // 138: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	106, // 139: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	107, // 140: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 141: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	108, // 142: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	109, // 143: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	158, // 144: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	105, // 145: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	159, // 146: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	160, // 147: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	147, // 148: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	147, // 149: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	147, // 150: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	110, // 151: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	112, // 152: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	114, // 153: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	115, // 154: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 155: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	12,  // 156: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	118, // 157: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	116, // 158: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	119, // 159: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 160: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	12,  // 161: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	147, // 162: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	147, // 163: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	120, // 164: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	120, // 165: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	125, // 166: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	147, // 167: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	147, // 168: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	134, // 169: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	130, // 170: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	8,   // 171: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	131, // 172: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	146, // 173: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	147, // 174: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	133, // 175: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	132, // 176: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	147, // 177: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	147, // 178: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 179: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	147, // 180: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	136, // 181: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	110, // 182: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	147, // 183: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	135, // 184: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	147, // 185: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	147, // 186: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	9,   // 187: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	141, // 188: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	30,  // 189: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	68,  // 190: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	147, // 191: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	30,  // 192: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	33,  // 193: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	35,  // 194: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	37,  // 195: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	39,  // 196: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	41,  // 197: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	43,  // 198: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	45,  // 199: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	47,  // 200: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	49,  // 201: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	51,  // 202: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	53,  // 203: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	55,  // 204: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	57,  // 205: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	59,  // 206: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	61,  // 207: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	63,  // 208: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	69,  // 209: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	72,  // 210: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	77,  // 211: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	79,  // 212: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	96,  // 213: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	98,  // 214: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	101, // 215: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	113, // 216: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	121, // 217: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	123, // 218: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	126, // 219: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	128, // 220: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	139, // 221: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	137, // 222: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	32,  // 223: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	34,  // 224: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	36,  // 225: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	38,  // 226: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	40,  // 227: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	42,  // 228: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	44,  // 229: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	46,  // 230: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	48,  // 231: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	50,  // 232: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	52,  // 233: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	54,  // 234: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	56,  // 235: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	58,  // 236: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	60,  // 237: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	62,  // 238: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	64,  // 239: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	71,  // 240: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	73,  // 241: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	78,  // 242: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	88,  // 243: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	97,  // 244: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	99,  // 245: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	102, // 246: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	117, // 247: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	122, // 248: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	124, // 249: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	127, // 250: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	129, // 251: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	140, // 252: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	138, // 253: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	223, // [223:254] is the sub-list for method output_type
+	192, // [192:223] is the sub-list for method input_type
+	192, // [192:192] is the sub-list for extension type_name
+	192, // [192:192] is the sub-list for extension extendee
+	0,   // [0:192] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -12220,27 +12310,27 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*TimelineEntry_Publish)(nil),
 		(*TimelineEntry_Settle)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[66].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[67].OneofWrappers = []any{
 		(*RunUntilRequest_Converged)(nil),
 		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[68].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[69].OneofWrappers = []any{
 		(*RunEventLoopRequest_Open)(nil),
 		(*RunEventLoopRequest_Start)(nil),
 		(*RunEventLoopRequest_Next)(nil),
 		(*RunEventLoopRequest_Call)(nil),
 		(*RunEventLoopRequest_Interrupt)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[73].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
 		(*HandlerOutput_Send)(nil),
 		(*HandlerOutput_Log)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[75].OneofWrappers = []any{
 		(*BestEffortSend_Text)(nil),
 		(*BestEffortSend_Data)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[77].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{
 		(*RunEventLoopResponse_Opened)(nil),
 		(*RunEventLoopResponse_Result)(nil),
 		(*RunEventLoopResponse_DeadlineReached)(nil),
@@ -12248,7 +12338,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_Error)(nil),
 		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[83].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[84].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
 		(*LoopEvent_Stopped)(nil),
 		(*LoopEvent_Resumed)(nil),
@@ -12258,14 +12348,14 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*LoopEvent_MemberChange)(nil),
 		(*LoopEvent_CaughtUp)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[91].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[92].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 		(*WatchNetworkResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[93].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[94].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -12274,18 +12364,18 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Trace)(nil),
 		(*NetworkEvent_Member)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[96].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[101].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[107].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[109].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[112].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[97].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[102].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[108].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[110].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[113].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   136,
+			NumMessages:   137,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

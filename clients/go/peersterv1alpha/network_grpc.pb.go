@@ -195,7 +195,7 @@ type NetworkServiceClient interface {
 	HealFaults(ctx context.Context, in *HealFaultsRequest, opts ...grpc.CallOption) (*HealFaultsResponse, error)
 	// Lists the active faults of a network.
 	ListFaults(ctx context.Context, in *ListFaultsRequest, opts ...grpc.CallOption) (*ListFaultsResponse, error)
-	// Schedules actions to run at future times, and returns without waiting for them.
+	// Schedules actions or random faults to run at future times, and returns without waiting for them.
 	//
 	// The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
 	// error is reported in `Network.failure`.
@@ -203,7 +203,9 @@ type NetworkServiceClient interface {
 	// Errors:
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-	//     that is not down at that time. The error message identifies the entry.
+	//     that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+	//     or no positive duration.
+	//   - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
 	RunTimeline(ctx context.Context, in *RunTimelineRequest, opts ...grpc.CallOption) (*RunTimelineResponse, error)
 	// Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 	//
@@ -756,7 +758,7 @@ type NetworkServiceServer interface {
 	HealFaults(context.Context, *HealFaultsRequest) (*HealFaultsResponse, error)
 	// Lists the active faults of a network.
 	ListFaults(context.Context, *ListFaultsRequest) (*ListFaultsResponse, error)
-	// Schedules actions to run at future times, and returns without waiting for them.
+	// Schedules actions or random faults to run at future times, and returns without waiting for them.
 	//
 	// The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
 	// error is reported in `Network.failure`.
@@ -764,7 +766,9 @@ type NetworkServiceServer interface {
 	// Errors:
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-	//     that is not down at that time. The error message identifies the entry.
+	//     that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+	//     or no positive duration.
+	//   - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
 	RunTimeline(context.Context, *RunTimelineRequest) (*RunTimelineResponse, error)
 	// Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 	//

@@ -8,7 +8,7 @@ from typing import Any
 import grpc
 import pytest
 
-from peerster import Network, PeersterError, faults
+from peerster import EventLoop, Network, NodeState, PeersterError, faults
 from peerster.testing import StartNetwork
 
 
@@ -205,3 +205,29 @@ def test_ineffective_partition_warns_at_the_line_of_the_caller(create_network: S
     with pytest.warns(UserWarning) as caught:
         network.partition(["a", "b"])
     assert caught[0].filename == __file__
+
+
+@pytest.mark.parametrize(
+    ("delay", "low", "high"), [(None, 0.001, 0.005), (0, 0, 0), (0.02, 0.02, 0.02), ((0.03, 0.04), 0.03, 0.04)]
+)
+def test_delay_sets_the_latency_of_links(create_network: StartNetwork, delay: Any, low: float, high: float) -> None:
+    network = create_network(nodes=2, delay=delay)
+    network.heal()
+    start = network.advance(5)
+    network["n2"].await_message(network["n1"].send("hello"))
+    assert low <= round(network.advance(0) - start, 6) <= high
+
+
+def test_random_faults_restart_only_the_selected_applications(create_network: StartNetwork) -> None:
+    network = create_network(nodes=3, seed=1)
+    starts: list[str] = []
+    with EventLoop(network) as loop:
+        loop.start(lambda app: starts.append(app.name))
+        network.inject_random_faults(10, kinds="crash", nodes="n2")
+        loop.run_for(10)
+    assert set(starts[3:]) == {"n2"}
+    assert {status.state for status in network.node_statuses()} == {NodeState.UP}
+    with pytest.raises(ValueError, match="kinds is empty"):
+        network.inject_random_faults(10, kinds=[])
+    with pytest.raises(PeersterError, match="must be one of partition"):
+        network.inject_random_faults(10, kinds=["fire"])  # type: ignore[list-item]

@@ -27,7 +27,13 @@ export { type Application, EventLoop, type Handler, type Timer } from './event-l
 export * as faults from './faults.js';
 export type { Download, Search } from './files.js';
 export type { MemberUpdate, MemberWatchOptions } from './member-watch.js';
-export { type ExplainQuery, type FaultArguments, Network } from './network.js';
+export {
+  type ExplainQuery,
+  type FaultArguments,
+  type FaultKindName,
+  Network,
+  type RandomFaultOptions,
+} from './network.js';
 export type { EngineName, NetworkOptions, StrategyNameOrPath } from './network-options.js';
 export { Node, type NodeOrAddress, type SendBatchOptions, type SendOptions } from './node.js';
 export type { CallOptions, RestartOptions, WaitOptions } from './options.js';

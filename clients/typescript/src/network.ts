@@ -29,7 +29,14 @@ import { type NetworkOptions, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
 import { type CallOptions, type RestartOptions, rejectUnknownOptions, type WaitOptions } from './options.js';
 import { RunResult } from './run-result.js';
-import { type NodeArguments, type NodeOrName, nameOf, requireNodes, splitArguments } from './selection.js';
+import {
+  type NodeArguments,
+  type NodeOrName,
+  type NodeSelector,
+  nameOf,
+  requireNodes,
+  splitArguments,
+} from './selection.js';
 import { readAll, toVersionVector, type VersionVector } from './values.js';
 import type { StartingWatch, WatchOptions } from './watch.js';
 
@@ -44,6 +51,20 @@ export interface ExplainQuery {
   readonly privateMessage?: { readonly origin?: string; readonly destination?: string; readonly text?: string };
   /** The downloads of a node, or only its download of the file with the given metahash. */
   readonly download?: { readonly node: string; readonly metahash?: string };
+}
+
+/** A kind of fault that {@link Network.injectRandomFaults} can draw. */
+export type FaultKindName = 'partition' | 'crash' | 'pause' | 'loss' | 'duplication' | 'delay';
+
+/** Options for {@link Network.injectRandomFaults}. */
+export interface RandomFaultOptions extends CallOptions {
+  /** Allowed kinds of faults. Default: all kinds. */
+  readonly kinds?: FaultKindName | readonly FaultKindName[];
+  /**
+   * The nodes that can crash or pause, and whose links are disturbed. Other nodes can be on either side of a partition.
+   * Default: all nodes.
+   */
+  readonly nodes?: NodeSelector;
 }
 
 /** A cache entry. The `Node` is created on first use, because a network may have 100,000 nodes. */
@@ -335,6 +356,35 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   async partition(...groups: NodeArguments<PartitionOptions & CallOptions>): Promise<string> {
     const [selectors, { oneWay = false, ...options }] = splitArguments(groups);
     return (await this.addFaults(partition(...selectors, { oneWay }), options))[0] as string;
+  }
+
+  /**
+   * Schedules random faults for the next `ms` milliseconds of network time, and returns immediately.
+   *
+   * The seed determines the faults. Each call uses a random subset of the kinds. The faults last from a millisecond to
+   * several seconds and can overlap. A crashed node restarts as with {@link Network.restart}. At the end, these faults
+   * are healed and their nodes run again. Your own faults remain, and nodes that you kill or pause stay that way.
+   *
+   * @throws {PeersterError} `INVALID_REQUEST` if a kind is unknown, a list is empty or the duration is not positive.
+   * @example
+   * ```ts
+   * await network.injectRandomFaults(10_000, { kinds: ['partition', 'crash'], nodes: 'n1..n3' });
+   * await network.advance(10_000);
+   * ```
+   */
+  async injectRandomFaults(ms: number, options: RandomFaultOptions = {}): Promise<void> {
+    rejectUnknownOptions(options, ['kinds', 'nodes', 'signal']);
+    const { kinds, nodes, ...callOptions } = options;
+    if (!Number.isFinite(ms))
+      throw invalidRequestError(`invalid duration ${ms}: pass a number of milliseconds, for example 10_000`);
+    if (kinds?.length === 0)
+      throw invalidRequestError("the list of kinds is empty; pass a kind such as 'partition', or omit it to allow all");
+    const randomFaults = {
+      duration: toDuration(ms),
+      kinds: [kinds ?? []].flat(),
+      nodes: nodes === undefined ? undefined : requireNodes(nodes),
+    };
+    await this.rpc.runTimeline({ network: this.name, randomFaults }, callOptions);
   }
 
   /**

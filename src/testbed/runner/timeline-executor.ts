@@ -125,6 +125,16 @@ export class TimelineExecutor {
   }
 
   /**
+   * Executes an action without validating it first, and calls `onStart` unless the action is outdated. Errors are passed
+   * to `onFailure`, so the promise never rejects.
+   */
+  runNow(action: TimelineAction, onStart: () => void): Promise<void> {
+    if (!this.isOutdated(action)) onStart();
+    this.pending++;
+    return this.execute(action);
+  }
+
+  /**
    * Schedules a scenario's timeline. Nodes that have exited unexpectedly are treated as up during validation, because
    * the scenario's author could not have anticipated the exits.
    */

@@ -53,6 +53,8 @@ export interface ValueTypeByUnit {
   readonly ends: readonly [string, string];
   /** Fault IDs. An empty list means all faults. */
   readonly ids: readonly string[];
+  /** Kinds of random faults. An empty list means all kinds. */
+  readonly faultKinds: readonly string[];
   /** Whether a restarted node keeps or loses its in-memory state. */
   readonly memory: 'kept' | 'lost';
   /** Node settings that override the network-wide settings. */

@@ -40,6 +40,7 @@ import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
 import { NetworkEventLog } from './network-event-log.js';
 import { OutputLineStore } from './output-line-store.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
+import { RandomFaultInjector } from './random-fault-injector.js';
 import { RemoteNodeRoute } from './remote-node-route.js';
 import { ResumeTokenGuard } from './resume-token-guard.js';
 
@@ -78,6 +79,7 @@ export class HostedNetwork {
   /** Number of times that a node was added or has changed its state. */
   nodeChangeCount = 0;
   readonly faults: TimedFaults;
+  readonly randomFaults: RandomFaultInjector;
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
   /** Time of each node's latest crash, in milliseconds of network time, by node index. */
@@ -125,6 +127,7 @@ export class HostedNetwork {
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
     this.timeline = new TimelineRecorder(engine, faults);
+    this.randomFaults = new RandomFaultInjector(this);
     this.latestOrigins = new LatestOrigins(engine);
     engine.observe({
       onNodeChange: (at, node, change) => {

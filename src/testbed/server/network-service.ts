@@ -215,7 +215,11 @@ function describeFault({ faults }: HostedNetwork, fault: ActiveFault): Fault {
   return toFaultMessage(fault.id, fault, faults.remainingMs(fault.id));
 }
 
-const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, deferValidation }) => {
+const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, deferValidation, randomFaults }) => {
+  if (randomFaults !== undefined) {
+    if (entries.length > 0) throw invalidRequest('random faults cannot be combined with entries; use two calls');
+    return { endTime: toDuration(hosted.randomFaults.start(randomFaults)), notes: [] };
+  }
   // A replay may be empty, but a timeline may not.
   if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries');
   const { engine, random } = hosted;

@@ -113,6 +113,23 @@ test.each(seeds(12))(
   },
 );
 
+test.each([1, 2, 3])('a replay reproduces random faults and the default jitter (seed %i)', async (seed) => {
+  const { networks, node } = await startTestNetwork('ring', 4, {
+    seed: BigInt(seed),
+    digest: true,
+    defaultJitter: true,
+  });
+  await node('n1').sendMessage({ text: 'hello' });
+  for (const kinds of [[], ['partition'], ['crash', 'pause']])
+    await networks.runTimeline({ randomFaults: { duration: toDuration(6_000), kinds } });
+  await networks.advance({ duration: toDuration(2_000) });
+  await networks.healFaults({});
+  await networks.pauseNodes({ nodes: { names: ['n2', 'n3'] } });
+  await networks.advance({ duration: toDuration(5_000) });
+  expect((await networks.getFailureReport({})).text).toMatch(/fault linkFailure-1: partition (between|from) /);
+  await expectReplayMatches(networks);
+});
+
 test('faults from AddFaults, timelines and the network file get distinct IDs and replay identically', async () => {
   const { networks } = await startTestServer();
   const fault = { kind: { $case: 'loss', value: 0.5 } } as const;

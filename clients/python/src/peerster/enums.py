@@ -12,6 +12,9 @@ from typing import Literal
 EngineName = Literal["emulated", "local", "processes", "attached"]
 """The string form of an ``Engine``."""
 
+FaultKindName = Literal["partition", "crash", "pause", "loss", "duplication", "delay"]
+"""A kind of fault that ``Network.inject_random_faults`` can draw."""
+
 ProgramInterfaceName = Literal["sockets", "stdio", "maelstrom"]
 """The string form of a ``ProgramInterface``."""
 

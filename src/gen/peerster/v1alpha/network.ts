@@ -1732,8 +1732,8 @@ export interface RunTimelineRequest {
   /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
   /**
-   * Required. The actions to schedule, in any order. If `defer_validation` is set, entries with the same time run in
-   * the order given.
+   * The actions to schedule, in any order. Required unless `random_faults` is set. If `defer_validation` is set, entries
+   * with the same time run in the order given.
    */
   entries: TimelineEntry[];
   /**
@@ -1741,11 +1741,39 @@ export interface RunTimelineRequest {
    * reported in `Network.failure`. Set this field when running a replay.
    */
   deferValidation: boolean;
+  /** Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`. */
+  randomFaults: RandomFaults | undefined;
+}
+
+/**
+ * A schedule of random faults, which starts immediately.
+ *
+ * Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
+ * overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
+ *
+ * Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
+ * succeed for a node that a random fault has stopped, and the node then stays down or paused.
+ */
+export interface RandomFaults {
+  /** Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms. */
+  duration:
+    | Duration
+    | undefined;
+  /**
+   * Optional. The allowed kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. If empty, all kinds
+   * are allowed. A crashed node restarts with NODE_MEMORY_LOST.
+   */
+  kinds: string[];
+  /**
+   * Optional. The nodes that can crash or pause, and whose links can lose, duplicate or delay datagrams. A partition
+   * separates at least one of these nodes, and other nodes can be on either side. The default is all current nodes.
+   */
+  nodes: NodeSelection | undefined;
 }
 
 /** Response message for NetworkService.RunTimeline. */
 export interface RunTimelineResponse {
-  /** The network time at which the last action is due. */
+  /** The network time at which the last action is due, or at which the random faults end. */
   endTime:
     | Duration
     | undefined;
@@ -10245,7 +10273,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
 };
 
 function createBaseRunTimelineRequest(): RunTimelineRequest {
-  return { network: "", entries: [], deferValidation: false };
+  return { network: "", entries: [], deferValidation: false, randomFaults: undefined };
 }
 
 export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
@@ -10258,6 +10286,9 @@ export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
     }
     if (message.deferValidation !== false) {
       writer.uint32(24).bool(message.deferValidation);
+    }
+    if (message.randomFaults !== undefined) {
+      RandomFaults.encode(message.randomFaults, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -10299,6 +10330,14 @@ export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
             message.deferValidation = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.randomFaults = RandomFaults.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10322,6 +10361,11 @@ export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
         : isSet(object.defer_validation)
         ? globalThis.Boolean(object.defer_validation)
         : false,
+      randomFaults: isSet(object.randomFaults)
+        ? RandomFaults.fromJSON(object.randomFaults)
+        : isSet(object.random_faults)
+        ? RandomFaults.fromJSON(object.random_faults)
+        : undefined,
     };
   },
 
@@ -10336,6 +10380,9 @@ export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
     if (message.deferValidation !== false) {
       obj.deferValidation = message.deferValidation;
     }
+    if (message.randomFaults !== undefined) {
+      obj.randomFaults = RandomFaults.toJSON(message.randomFaults);
+    }
     return obj;
   },
 
@@ -10347,6 +10394,114 @@ export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
     message.network = object.network ?? "";
     message.entries = object.entries?.map((e) => TimelineEntry.fromPartial(e)) || [];
     message.deferValidation = object.deferValidation ?? false;
+    message.randomFaults = (object.randomFaults !== undefined && object.randomFaults !== null)
+      ? RandomFaults.fromPartial(object.randomFaults)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRandomFaults(): RandomFaults {
+  return { duration: undefined, kinds: [], nodes: undefined };
+}
+
+export const RandomFaults: MessageFns<RandomFaults> = {
+  encode(message: RandomFaults, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.duration !== undefined) {
+      Duration.encode(message.duration, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.kinds) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.nodes !== undefined) {
+      NodeSelection.encode(message.nodes, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RandomFaults {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRandomFaults();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.duration = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kinds.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nodes = NodeSelection.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RandomFaults {
+    return {
+      duration: isSet(object.duration) ? Duration.fromJSON(object.duration) : undefined,
+      kinds: globalThis.Array.isArray(object?.kinds) ? object.kinds.map((e: any) => globalThis.String(e)) : [],
+      nodes: isSet(object.nodes) ? NodeSelection.fromJSON(object.nodes) : undefined,
+    };
+  },
+
+  toJSON(message: RandomFaults): unknown {
+    const obj: any = {};
+    if (message.duration !== undefined) {
+      obj.duration = Duration.toJSON(message.duration);
+    }
+    if (message.kinds?.length) {
+      obj.kinds = message.kinds;
+    }
+    if (message.nodes !== undefined) {
+      obj.nodes = NodeSelection.toJSON(message.nodes);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RandomFaults>): RandomFaults {
+    return RandomFaults.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RandomFaults>): RandomFaults {
+    const message = createBaseRandomFaults();
+    message.duration = (object.duration !== undefined && object.duration !== null)
+      ? Duration.fromPartial(object.duration)
+      : undefined;
+    message.kinds = object.kinds?.map((e) => e) || [];
+    message.nodes = (object.nodes !== undefined && object.nodes !== null)
+      ? NodeSelection.fromPartial(object.nodes)
+      : undefined;
     return message;
   },
 };
@@ -19962,7 +20117,7 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Schedules actions to run at future times, and returns without waiting for them.
+     * Schedules actions or random faults to run at future times, and returns without waiting for them.
      *
      * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
      * error is reported in `Network.failure`.
@@ -19970,7 +20125,9 @@ export const NetworkServiceDefinition = {
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-     *   that is not down at that time. The error message identifies the entry.
+     *   that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+     *   or no positive duration.
+     * - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
      */
     runTimeline: {
       name: "RunTimeline",
@@ -20373,7 +20530,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListFaultsResponse>>;
   /**
-   * Schedules actions to run at future times, and returns without waiting for them.
+   * Schedules actions or random faults to run at future times, and returns without waiting for them.
    *
    * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
    * error is reported in `Network.failure`.
@@ -20381,7 +20538,9 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-   *   that is not down at that time. The error message identifies the entry.
+   *   that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+   *   or no positive duration.
+   * - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
    */
   runTimeline(
     request: RunTimelineRequest,
@@ -20706,7 +20865,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListFaultsResponse>;
   /**
-   * Schedules actions to run at future times, and returns without waiting for them.
+   * Schedules actions or random faults to run at future times, and returns without waiting for them.
    *
    * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
    * error is reported in `Network.failure`.
@@ -20714,7 +20873,9 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-   *   that is not down at that time. The error message identifies the entry.
+   *   that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+   *   or no positive duration.
+   * - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
    */
   runTimeline(
     request: DeepPartial<RunTimelineRequest>,

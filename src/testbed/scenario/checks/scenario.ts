@@ -12,7 +12,7 @@ import { validateMessageText } from '../../../core/protocol/validation.js';
 import { validateClusterMember, validateClusterName } from '../../../node/option-checks.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { catchError } from '../catch-error.js';
-import { planChurn } from '../churn/churn.js';
+import { controlsNodes, planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
@@ -364,7 +364,7 @@ function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<Scenari
   const problems: ScenarioProblem[] = [];
   for (const churn of churns)
     problems.push(...(yield* catchProblemsIncrementally(churn, planChurn(churn, names, new Random(1)))));
-  const restarting = churns.filter(({ kind }) => kind !== 'joins');
+  const restarting = churns.filter(controlsNodes);
   for (const [at, churn] of restarting.entries()) {
     const other = restarting
       .slice(0, at)
@@ -394,7 +394,7 @@ function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental
  * or change the links of a moving node.
  */
 function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
-  const churned = scenario.churn.filter(({ kind }) => kind !== 'joins').flatMap(({ nodes }) => nodes);
+  const churned = scenario.churn.filter(controlsNodes).flatMap(({ nodes }) => nodes);
   const moving = (scenario.mobility?.movements ?? []).flatMap((each) =>
     each.kind === 'scripted' ? each.paths.map(({ node }) => node) : each.nodes,
   );

@@ -1,4 +1,4 @@
-// Churn models: nodes that crash, restart, join and leave at random times or according to a trace.
+// Churn models: nodes that crash, restart, join and leave at random times or according to a trace, and random faults.
 //
 // `planChurn` expands a churn model into timeline entries before the run starts. The result is deterministic for a
 // given seed. Each node or event draws from its own fork of the random generator, so changing one part of a scenario
@@ -11,6 +11,7 @@ import { exp, ln } from '../links/quantiles.js';
 import { matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
+import { drawRandomFaults, stopsNodes } from './random-faults.js';
 
 /** Fields that all churn models share. `memory` does not apply to `joins`, because those nodes never restart. */
 export const CHURN_FIELDS = {
@@ -50,6 +51,11 @@ export const CHURN_KINDS = {
       downtime: { unit: 'length', description: 'Time that a node stays down before it restarts.' },
     },
   },
+  faults: {
+    description:
+      'Injects random faults of the listed kinds, or of `all` kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. Each seed uses a random subset of these kinds. The faults last from a millisecond to several seconds, can overlap, and end by `until`.',
+    fields: { kinds: { unit: 'faultKinds', description: 'Allowed kinds of faults.' } },
+  },
   joins: {
     description: 'New nodes join the network and later leave it.',
     fields: {
@@ -82,6 +88,12 @@ export type Churn = DefinedFieldValues<typeof CHURN_FIELDS> &
   );
 
 type ChurnOf<Kind extends Churn['kind']> = Extract<Churn, { kind: Kind }>;
+
+/** Reports whether a churn model can crash or pause its `nodes`. Nothing else may then change their states. */
+export function controlsNodes(churn: Churn): boolean {
+  if (churn.kind === 'faults') return churn.kinds.length === 0 || churn.kinds.some(stopsNodes);
+  return churn.kind !== 'joins';
+}
 
 /** Samples a duration and rounds it to a whole number of milliseconds, with a minimum of 1. */
 export function sampleDurationMs(durations: DurationDistribution, random: Random): number {
@@ -142,7 +154,7 @@ export function* planChurn(churn: Churn, names: readonly string[], random: Rando
   if (nodes.length === 0)
     throw invalidRequest(`churn selects no nodes: no node matches ${churn.nodes.join(', ') || 'an empty list'}`);
   const entries: TimelineEntry[] = [];
-  for (const entry of entriesOf(churn, nodes, random)) {
+  for (const entry of entriesOf(churn, nodes, names, random)) {
     if (entries.push(entry) > MAX_ENTRIES)
       throw invalidRequest(`churn generates more than ${MAX_ENTRIES} events; reduce its rate or duration`);
     if (entries.length % ENTRIES_PER_STEP === 0) yield { unit: 'commands', count: entries.length };
@@ -150,7 +162,13 @@ export function* planChurn(churn: Churn, names: readonly string[], random: Rando
   return entries;
 }
 
-function entriesOf(churn: Churn, nodes: readonly string[], random: Random): Iterable<TimelineEntry> {
+function entriesOf(
+  churn: Churn,
+  nodes: readonly string[],
+  names: readonly string[],
+  random: Random,
+): Iterable<TimelineEntry> {
+  if (churn.kind === 'faults') return planFaults(churn, nodes, names, random);
   if (churn.kind === 'sessions') return planSessions(churn, nodes, random);
   if (churn.kind === 'crashes') return planCrashes(churn, nodes, random);
   return churn.kind === 'joins' ? planJoins(churn, nodes, random) : planTrace(churn);
@@ -174,6 +192,26 @@ function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], ran
   }
 }
 
+function* planFaults(
+  churn: ChurnOf<'faults'>,
+  targets: readonly string[],
+  names: readonly string[],
+  random: Random,
+): Iterable<TimelineEntry> {
+  for (const { at, end, action } of drawRandomFaults({ ...churn, targets, names }, random)) {
+    if (action.do === 'fault') {
+      yield { at, action: { ...action, duration: end - at } };
+      continue;
+    }
+    const { nodes } = action;
+    yield { at, action: { do: action.do, nodes } };
+    yield {
+      at: end,
+      action: action.do === 'crash' ? { do: 'restart', nodes, memory: churn.memory } : { do: 'resume', nodes },
+    };
+  }
+}
+
 function* planTrace({ from, until, entries, memory }: ChurnOf<'trace'>): Iterable<TimelineEntry> {
   const down = new Set<string>();
   for (const { at, action } of entries) {
@@ -193,7 +231,7 @@ function checkChurn(churn: Churn): void {
     throw invalidRequest(
       `churn must end after it starts, but "until" is ${churn.until} ms and "from" is ${churn.from} ms`,
     );
-  if (churn.kind === 'trace') return;
+  if (churn.kind === 'trace' || churn.kind === 'faults') return;
   if (churn.kind !== 'sessions') checkPositive('churn interval', churn.every, 'ms');
   if (churn.kind !== 'crashes') checkDurations('uptime', churn.uptime);
   if (churn.kind !== 'joins') checkDurations('downtime', churn.downtime);

@@ -2,6 +2,7 @@
 //
 // Each type of field value has a schema for parsing and, optionally, a function for formatting.
 
+import { RANDOM_FAULT_KINDS } from '../churn/random-faults.js';
 import {
   type DefinedFieldValues,
   type DurationDistribution,
@@ -85,6 +86,15 @@ const UNITS: { readonly [U in keyof ValueTypeByUnit]: Syntax<ValueTypeByUnit[U]>
   ids: {
     shape: transform(listOf(text, 'a list of fault IDs, or "all"'), (ids) => (ids.includes('all') ? [] : ids)),
     write: (ids) => (ids.length === 0 ? 'all' : writeList(ids)),
+  },
+  faultKinds: {
+    shape: transform(
+      checked(listOf(choice('all', ...RANDOM_FAULT_KINDS), 'a list of fault kinds, or "all"'), (kinds) =>
+        kinds.length === 0 ? 'the list of fault kinds is empty; name a kind, or write "all"' : undefined,
+      ),
+      (kinds) => (kinds.includes('all') ? [] : kinds),
+    ),
+    write: (kinds) => (kinds.length === 0 ? 'all' : writeList(kinds)),
   },
   memory: { shape: choice('kept', 'lost') },
   settings: { shape: nodeSettings, write: writeSettings },

@@ -8,6 +8,7 @@ import { validateStrategySettings } from '../../../node/option-checks.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
 import { createPacer } from '../../engines/time-slicing.js';
+import { stopsNodes } from '../../scenario/churn/random-faults.js';
 import { checkLinksCanChange } from '../../scenario/membership.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
@@ -140,10 +141,11 @@ export function applyNodeCommand(
       command === 'remove'
         ? selectNodes(hosted.engine, selection, hosted.random, { ignoreRemoved: true })
         : selectToChange(hosted, selection, command);
-    await Promise.all(nodes.map((node) => hosted.engine[command](node)));
-    const names = namesOf(hosted.engine, nodes);
-    if (names.length > 0) hosted.commands.add(toTimelineCommand({ do: command, nodes: names }));
-    return { names };
+    const { engine, commands, randomFaults } = hosted;
+    const changing = stopsNodes(command) ? await randomFaults.handOver(nodes, command) : nodes;
+    await Promise.all(changing.map((node) => engine[command](node)));
+    if (changing.length > 0) commands.add(toTimelineCommand({ do: command, nodes: namesOf(engine, changing) }));
+    return { names: namesOf(engine, nodes) };
   });
 }
 
@@ -232,7 +234,9 @@ function selectToChange(
 ): readonly number[] {
   const { engine, random } = hosted;
   const { names = [], all = false, count = 0 } = selection ?? {};
-  const canChange = (node: number): boolean => SOURCE_STATES[command].some((state) => state === engine.state(node));
+  const canChange = (node: number): boolean =>
+    SOURCE_STATES[command].some((state) => state === engine.state(node)) ||
+    (stopsNodes(command) && hosted.randomFaults.holds(node));
   const isCleanup = command === 'resume' && (all || names.includes('*'));
   const unsampled = { names, all, count: 0 };
   const selected = isCleanup ? selectNodes(engine, unsampled, random) : selectAtLeastOne(hosted, unsampled);

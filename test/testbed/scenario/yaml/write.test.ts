@@ -44,6 +44,8 @@ describe('formatNetworkFile', () => {
     'storage: {syncLatency: 2-10 ms, powerLoss: 50%, capacity: 64 KiB}',
     'storage: true',
     'churn: [{sessions: {uptime: {exponential: 2 s}, downtime: 1 s}, until: 5 s}, {joins: {every: 1 s, uptime: {pareto: {min: 1 s, shape: 1.5}}, links: 1}, until: 9 s, from: 1 s}]',
+    'churn: {faults: all, until: 5 s, memory: lost}',
+    'churn: [{faults: [partition, loss], until: 5 s}, {faults: crash, nodes: ann, from: 1 s, until: 5 s}]',
     'churn: {crashes: {every: 700 ms, downtime: 1.5 s}, nodes: [ann, bob], memory: lost, until: 1 min}',
     'timeline: [{at: 1 s, add: {name: "7", neighbors: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, publish: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
     'timeline: [{at: 1 s, partition: [ann, "*"], for: 2 s, id: wall}, {at: 1500 ms, heal: wall}, {at: 2 s, oneWayPartition: [[ann, bob], eve]}]',

@@ -35,6 +35,7 @@ from peerster.sync.node import Node
 from peerster.sync.watch import Watch
 from peerster.enums import (
     EventKind,
+    FaultKindName,
     MessageKind,
     NetworkEventKind,
     StrategyName,
@@ -425,6 +426,41 @@ class Network:
             network.partition(["n1", "n2"], ["n3"])  # Three groups: n1 and n2, n3, and the remaining nodes.
         """
         return (self.add_faults(partition(*groups, one_way=one_way)))[0]
+
+    def inject_random_faults(
+        self,
+        duration: Seconds,
+        *,
+        kinds: FaultKindName | Iterable[FaultKindName] | None = None,
+        nodes: Nodes | None = None,
+    ) -> None:
+        """Schedules random faults for the next ``duration`` of network time, and returns immediately.
+
+        The seed determines the faults. Each call uses a random subset of the kinds. The faults last from a millisecond
+        to several seconds and can overlap. A crashed node restarts as with ``restart``. At the end, these faults are
+        healed and their nodes run again. Your own faults remain, and nodes that you kill or pause stay that way.
+
+        Args:
+            duration: Seconds of network time.
+            kinds: Allowed kinds: ``"partition"``, ``"crash"``, ``"pause"``, ``"loss"``, ``"duplication"`` and
+                ``"delay"``. Defaults to all kinds.
+            nodes: The nodes that can crash or pause, and whose links are disturbed. Other nodes can be on either side
+                of a partition. Defaults to all nodes.
+
+        Raises:
+            PeersterError: INVALID_REQUEST if a kind is unknown or the duration is not positive.
+            ValueError: ``kinds`` or ``nodes`` is empty.
+
+        Example:
+            network.inject_random_faults(10, kinds=["partition", "crash"], nodes="n1..n3")
+            network.advance(10)
+        """
+        allowed: list[str] = [kinds] if isinstance(kinds, str) else list(kinds or ())
+        if kinds is not None and not allowed:
+            raise ValueError('kinds is empty: pass at least one kind such as "partition", or omit it to allow all')
+        selection = None if nodes is None else to.nodes(nodes)
+        faults = pb.RandomFaults(duration=to.duration(duration), kinds=allowed, nodes=selection)
+        self._call(self.rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, random_faults=faults))
 
     def heal(self, *ids: str) -> list[str]:
         """Heals faults, including partitions, and returns the IDs of the faults that were active.

@@ -2538,6 +2538,7 @@ class RunTimelineRequest(google.protobuf.message.Message):
     NETWORK_FIELD_NUMBER: builtins.int
     ENTRIES_FIELD_NUMBER: builtins.int
     DEFER_VALIDATION_FIELD_NUMBER: builtins.int
+    RANDOM_FAULTS_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     defer_validation: builtins.bool
@@ -2546,9 +2547,13 @@ class RunTimelineRequest(google.protobuf.message.Message):
     """
     @property
     def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
-        """Required. The actions to schedule, in any order. If `defer_validation` is set, entries with the same time run in
-        the order given.
+        """The actions to schedule, in any order. Required unless `random_faults` is set. If `defer_validation` is set, entries
+        with the same time run in the order given.
         """
+
+    @property
+    def random_faults(self) -> global___RandomFaults:
+        """Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`."""
 
     def __init__(
         self,
@@ -2556,10 +2561,56 @@ class RunTimelineRequest(google.protobuf.message.Message):
         network: builtins.str = ...,
         entries: collections.abc.Iterable[global___TimelineEntry] | None = ...,
         defer_validation: builtins.bool = ...,
+        random_faults: global___RandomFaults | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["random_faults", b"random_faults"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network", "random_faults", b"random_faults"]) -> None: ...
 
 global___RunTimelineRequest = RunTimelineRequest
+
+@typing.final
+class RandomFaults(google.protobuf.message.Message):
+    """A schedule of random faults, which starts immediately.
+
+    Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
+    overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
+
+    Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
+    succeed for a node that a random fault has stopped, and the node then stays down or paused.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    DURATION_FIELD_NUMBER: builtins.int
+    KINDS_FIELD_NUMBER: builtins.int
+    NODES_FIELD_NUMBER: builtins.int
+    @property
+    def duration(self) -> google.protobuf.duration_pb2.Duration:
+        """Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms."""
+
+    @property
+    def kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Optional. The allowed kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. If empty, all kinds
+        are allowed. A crashed node restarts with NODE_MEMORY_LOST.
+        """
+
+    @property
+    def nodes(self) -> global___NodeSelection:
+        """Optional. The nodes that can crash or pause, and whose links can lose, duplicate or delay datagrams. A partition
+        separates at least one of these nodes, and other nodes can be on either side. The default is all current nodes.
+        """
+
+    def __init__(
+        self,
+        *,
+        duration: google.protobuf.duration_pb2.Duration | None = ...,
+        kinds: collections.abc.Iterable[builtins.str] | None = ...,
+        nodes: global___NodeSelection | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["duration", b"duration", "nodes", b"nodes"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["duration", b"duration", "kinds", b"kinds", "nodes", b"nodes"]) -> None: ...
+
+global___RandomFaults = RandomFaults
 
 @typing.final
 class RunTimelineResponse(google.protobuf.message.Message):
@@ -2571,7 +2622,7 @@ class RunTimelineResponse(google.protobuf.message.Message):
     NOTES_FIELD_NUMBER: builtins.int
     @property
     def end_time(self) -> google.protobuf.duration_pb2.Duration:
-        """The network time at which the last action is due."""
+        """The network time at which the last action is due, or at which the random faults end."""
 
     @property
     def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:

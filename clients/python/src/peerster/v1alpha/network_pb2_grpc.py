@@ -388,7 +388,7 @@ class NetworkServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def RunTimeline(self, request, context):
-        """Schedules actions to run at future times, and returns without waiting for them.
+        """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
         The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
         error is reported in `Network.failure`.
@@ -396,7 +396,9 @@ class NetworkServiceServicer(object):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-        that is not down at that time. The error message identifies the entry.
+        that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+        or no positive duration.
+        - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

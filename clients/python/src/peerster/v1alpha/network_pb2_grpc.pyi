@@ -241,7 +241,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.RunTimelineRequest,
         peerster.v1alpha.network_pb2.RunTimelineResponse,
     ]
-    """Schedules actions to run at future times, and returns without waiting for them.
+    """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
     The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
     error is reported in `Network.failure`.
@@ -249,7 +249,9 @@ class NetworkServiceStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-      that is not down at that time. The error message identifies the entry.
+      that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+      or no positive duration.
+    - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
     """
 
     Advance: grpc.UnaryUnaryMultiCallable[
@@ -616,7 +618,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.RunTimelineRequest,
         peerster.v1alpha.network_pb2.RunTimelineResponse,
     ]
-    """Schedules actions to run at future times, and returns without waiting for them.
+    """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
     The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
     error is reported in `Network.failure`.
@@ -624,7 +626,9 @@ class NetworkServiceAsyncStub:
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-      that is not down at that time. The error message identifies the entry.
+      that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+      or no positive duration.
+    - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
     """
 
     Advance: grpc.aio.UnaryUnaryMultiCallable[
@@ -1027,7 +1031,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.RunTimelineRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.RunTimelineResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RunTimelineResponse]]:
-        """Schedules actions to run at future times, and returns without waiting for them.
+        """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
         The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
         error is reported in `Network.failure`.
@@ -1035,7 +1039,9 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-          that is not down at that time. The error message identifies the entry.
+          that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+          or no positive duration.
+        - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
         """
 
     @abc.abstractmethod

@@ -480,7 +480,10 @@ const fields = record('a network definition', {
     description: 'Messages that the nodes publish during the run, including how often they are published.',
   },
   timeline: { shape: timeline, description: 'Faults and actions that are scheduled at specific times.' },
-  churn: { shape: churn, description: 'Random crashes, restarts, joins and departures of nodes.' },
+  churn: {
+    shape: churn,
+    description: 'Random crashes, restarts, joins and departures of nodes, and random link faults.',
+  },
   mobility: {
     shape: mobility,
     description:

@@ -342,6 +342,11 @@ const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
     shape: schemaForFieldMap('the "crashes" map', CHURN_KINDS.crashes.fields),
     with: RESTARTING,
   },
+  faults: {
+    ...CHURN_KINDS.faults,
+    shape: schemaForKind('faults', CHURN_KINDS.faults.fields),
+    with: RESTARTING,
+  },
   joins: {
     ...CHURN_KINDS.joins,
     shape: schemaForFieldMap('the "joins" map', CHURN_KINDS.joins.fields),
@@ -371,7 +376,7 @@ export const churn: YamlSchema<readonly Churn[]> = listOf(
  * instead.
  */
 export function writeChurn(churn: Exclude<Churn, { kind: 'trace' }>): object {
-  return { [churn.kind]: writeFields(CHURN_KINDS[churn.kind].fields, churn), ...writeFields(CHURN_FIELDS, churn) };
+  return { [churn.kind]: writeKind(CHURN_KINDS[churn.kind].fields, churn), ...writeFields(CHURN_FIELDS, churn) };
 }
 
 const coordinate = scalar('a number', { type: 'number' }, (value) =>

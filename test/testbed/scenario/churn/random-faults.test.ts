@@ -1,0 +1,118 @@
+// Tests the schedules of random faults, and the `faults` churn model of network files.
+
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import {
+  drawRandomFaults,
+  type FaultEpisode,
+  RANDOM_FAULT_KINDS,
+  type RandomFaultLimits,
+} from '../../../../src/testbed/scenario/churn/random-faults.js';
+import { checkSelector, createMatcher } from '../../../../src/testbed/scenario/faults/link-selector.js';
+import { planScenario } from '../../../../src/testbed/scenario/plan-scenario.js';
+import { planTimeline } from '../../../../src/testbed/scenario/timeline/plan-timeline.js';
+import { runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';
+import { problemsOf, read } from '../yaml/files.js';
+
+const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
+
+/** Returns the schedules of 200 seeds. */
+function draw(limits: Partial<RandomFaultLimits> = {}): FaultEpisode[][] {
+  const all = { from: 0, until: 10_000, kinds: [], targets: NAMES, names: NAMES, ...limits };
+  return Array.from({ length: 200 }, (_, seed) => [...drawRandomFaults(all, new Random(seed))]);
+}
+
+function kindOf({ action }: FaultEpisode): string {
+  return action.do === 'fault' ? action.fault.fault.kind.replace('linkFailure', 'partition') : action.do;
+}
+
+describe('drawRandomFaults', () => {
+  test('each seed uses its own non-empty subset of the allowed kinds', () => {
+    const subsets = (kinds: string[]) =>
+      new Set(draw({ kinds }).map((all) => [...new Set(all.map(kindOf))].sort().join()));
+    expect(subsets(['crash', 'loss'])).toEqual(new Set(['crash', 'loss', 'crash,loss']));
+    expect(subsets([]).size).toBeGreaterThan(50);
+    expect(new Set(draw().flat().map(kindOf))).toEqual(new Set(RANDOM_FAULT_KINDS));
+  });
+
+  test.each([10, 10_000])('a schedule of %i ms has faults, in order and within its limits', (duration) => {
+    for (const episodes of draw({ from: 500, until: 500 + duration })) {
+      expect(episodes.length).toBeGreaterThan(0);
+      const isValid = ({ at, end }: FaultEpisode, index: number) =>
+        at >= (episodes[index - 1]?.at ?? 501) && at < end && end <= 500 + duration;
+      expect(episodes.every(isValid)).toBe(true);
+    }
+  });
+
+  test('durations range from milliseconds to seconds', () => {
+    const durations = draw({ until: 60_000, kinds: ['crash'] }).flatMap((all) => all.map(({ at, end }) => end - at));
+    const fraction = (min: number, max: number) =>
+      durations.filter((ms) => ms >= min && ms < max).length / durations.length;
+    expect(fraction(1, 10)).toBeGreaterThan(0.05);
+    expect(fraction(500, 3_000)).toBeGreaterThan(0.4);
+    expect(fraction(3_000, 10_000)).toBeGreaterThan(0.03);
+  });
+
+  test('partitions isolate a node, split the nodes or leave a bridge, in one or both directions', () => {
+    const shapes = draw({ kinds: ['partition'] })
+      .flat()
+      .map(({ action }) => {
+        if (action.do !== 'fault' || action.fault.on.links === 'all') return '';
+        const { links, groups } = action.fault.on;
+        return `${links} ${!groups.flat().includes('*') ? 'bridge' : groups.flat().length === 2 ? 'isolation' : 'split'}`;
+      });
+    expect(new Set(shapes).size).toBe(6);
+  });
+
+  test.each([[['n2']], [['n1', 'n2']]])('every fault hits one of the targets %j', (targets) => {
+    for (const { action } of draw({ targets, until: 3_000 }).flat()) {
+      if (action.do !== 'fault') {
+        expect(targets).toEqual(expect.arrayContaining([...action.nodes]));
+        continue;
+      }
+      checkSelector(action.fault.on, NAMES);
+      const matcher = createMatcher(action.fault.on);
+      for (const [node, name] of NAMES.entries()) matcher?.addNode(node, name);
+      const hitsTarget = (node: number) =>
+        NAMES.some((_, other) => other !== node && (matcher?.matches(node, other) || matcher?.matches(other, node)));
+      expect(targets.some((name) => hitsTarget(NAMES.indexOf(name)))).toBe(true);
+      if (action.fault.fault.kind !== 'linkFailure') expect(matcher?.matches(3, 4)).toBe(false);
+    }
+  });
+
+  test('a single node only crashes and pauses', () => {
+    const single = { targets: ['n1'], names: ['n1'] };
+    expect(new Set(draw(single).flat().map(kindOf))).toEqual(new Set(['crash', 'pause']));
+    expect(() => draw({ ...single, kinds: ['loss'] })).toThrow('loss cannot affect a single node');
+  });
+});
+
+describe('the faults churn model', () => {
+  test.each([2, 5])('plans a valid timeline for %i nodes', (count) => {
+    const scenario = read(`nodes: ${count}\ntopology: line\nchurn: { faults: all, until: 20 s }`);
+    const names = NAMES.slice(0, count);
+    for (let seed = 0; seed < 20; seed++) {
+      const random = new Random(seed);
+      const { entries } = runToCompletion(planScenario(scenario, random));
+      const planned = planTimeline(entries, {
+        names: () => names,
+        state: () => 'up',
+        areLinked: () => true,
+        faults: [],
+        random,
+      });
+      const total = (...verbs: string[]) => planned.filter(({ action }) => verbs.includes(action.do)).length;
+      expect(total('fault', 'crash', 'pause')).toBe(total('heal', 'restart', 'resume'));
+      expect(planned.at(-1)?.at).toBeLessThanOrEqual(20_000);
+    }
+  });
+
+  test('conflicts with a timeline only if it can stop the same nodes', () => {
+    const file = (kinds: string) =>
+      `nodes: 3\ntopology: line\ntimeline: { at: 1 s, crash: n1 }\nchurn: { faults: ${kinds}, until: 5 s }`;
+    expect(read(file('[partition, loss]')).churn).toMatchObject([{ kinds: ['partition', 'loss'] }]);
+    expect(String(problemsOf(file('pause')))).toContain('subject to churn');
+    expect(String(problemsOf(file('partitions')))).toContain('did you mean "partition"?');
+    expect(String(problemsOf(file('[]')))).toContain('the list of fault kinds is empty');
+  });
+});
