@@ -39,9 +39,10 @@ test('a loop neither fails nor advances the clock if its message is filtered out
   ];
   const reads = (await Promise.all(watches.map(open))).map(readInLoop);
   const start = await network.advance(0);
-  await n1.send('first');
+  const first = await n1.send('first');
   expect(await Promise.race([...reads, setTimeout(2.5 * STALL_MS, 'waiting')])).toBe('waiting');
   expect(await network.advance(0)).toBe(start);
+  await n2.awaitMessage(first);
   await network.heal([cut]);
   await n2.send('second', { topic: 'later' });
   await network.awaitConverged();

@@ -223,6 +223,7 @@ test('describeFailure reports the timeline, the missing rumors and the seed', as
     topology: 'line',
     nodes: 3,
     seed: 7n,
+    delay: 0,
   });
   await network.partition(['n3']);
   await network.node('n1').send('hello');

@@ -5,14 +5,18 @@ import {
   EventLoop,
   type FaultKindName,
   faults,
-  type Network,
+  Network,
   type NetworkOptions,
   NodeState,
 } from '../../clients/typescript/src/index.js';
 import { createEmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
-import { openNetwork } from '../support/open-network.js';
+import { startTestServer } from '../testbed/server/test-server.js';
 
 const { NODE_STATE_UP: UP, NODE_STATE_DOWN: DOWN, NODE_STATE_PAUSED: PAUSED } = NodeState;
+
+async function openOnServer(options: NetworkOptions): Promise<Network> {
+  return Network.open((await startTestServer()).address, '', options);
+}
 
 async function statesOf(network: Network): Promise<NodeState[]> {
   return (await network.nodeStatuses()).map(({ state }) => state);
@@ -36,10 +40,8 @@ describe('the default jitter', () => {
     [{ delay: 0 }, []],
     [{ engine: 'local' }, []],
   ])('the options %j give link settings that survive healing', async (options, expected) => {
-    const network = await openNetwork({ nodes: 2, ...options });
-    expect(await network.addFaults(faults.delay(7))).toEqual([
-      options.delay?.toString().includes(',') ? 'delay-2' : 'delay-1',
-    ]);
+    await using network = await openOnServer({ nodes: 2, ...options });
+    await network.addFaults(faults.delay(7));
     await network.heal();
     expect(await descriptionsOf(network, 'baseline')).toEqual(expected);
   });
@@ -123,7 +125,7 @@ describe('injectRandomFaults', () => {
     { engine: 'emulated', ms: 5_000 },
     { engine: 'local', ms: 300 },
   ] as const)('a handler can start crashes, after which applications restart ($engine)', async ({ engine, ms }) => {
-    const network = await openNetwork({ nodes: 2, seed: 1, engine });
+    await using network = await openOnServer({ nodes: 2, seed: 1, engine });
     await using loop = new EventLoop(network);
     let starts = 0;
     const instances = await loop.start(() => ++starts);

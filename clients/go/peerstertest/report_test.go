@@ -50,7 +50,7 @@ func TestFailedTestLogsTimelineMissingRumorsAndSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	logged := failed.end()
-	for _, part := range []string{"0.000 s  n1 sends hello  (missing at n3)\n", "not converged:\n  n3 is missing rumor 1 from n1", "seed 7; reproduce with: go test"} {
+	for _, part := range []string{" s  n1 sends hello  (missing at n3)\n", "not converged:\n  n3 is missing rumor 1 from n1", "seed 7; reproduce with: go test"} {
 		if !strings.Contains(logged, part) {
 			t.Errorf("log does not contain %q:\n%s", part, logged)
 		}

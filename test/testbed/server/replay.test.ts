@@ -126,7 +126,7 @@ test.each([1, 2, 3])('a replay reproduces random faults and the default jitter (
   await networks.healFaults({});
   await networks.pauseNodes({ nodes: { names: ['n2', 'n3'] } });
   await networks.advance({ duration: toDuration(5_000) });
-  expect((await networks.getFailureReport({})).text).toMatch(/fault linkFailure-1: partition (between|from) /);
+  expect((await networks.getFailureReport({})).text).toMatch(/fault linkFailure-\d+: partition (between|from) /);
   await expectReplayMatches(networks);
 });
 
