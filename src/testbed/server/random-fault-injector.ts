@@ -10,6 +10,7 @@ import { Random } from '../../core/protocol/random.js';
 import type { RandomFaults } from '../../gen/peerster/v1alpha/network.js';
 import { readWholeMs } from '../engines/fault-messages.js';
 import { drawRandomFaults, type FaultEpisode, type NodeOutage } from '../scenario/churn/random-faults.js';
+import type { LinkFault } from '../scenario/faults/fault.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import type { HostedNetwork } from './hosted-network.js';
 import { toTimelineCommand } from './network-messages.js';
@@ -76,36 +77,38 @@ export class RandomFaultInjector {
   }
 
   /** Keeps one timer per schedule, so that a long schedule needs no more memory than a short schedule. */
-  private scheduleNext(episodes: Iterator<FaultEpisode, void>, startTime: number, endTime: number): void {
+  private scheduleNext(episodes: Iterator<FaultEpisode, void>, startTime: number, scheduleEnd: number): void {
     const { value: episode } = episodes.next();
     if (episode === undefined) return;
-    this.runAt(startTime + episode.at, () => {
-      // Real nodes can take so long to restart that the schedule falls behind.
-      if (this.hosted.engine.time.now > endTime) return Promise.resolve();
-      const begun = this.begin(episode.action, startTime + episode.end);
-      this.scheduleNext(episodes, startTime, endTime);
-      return begun;
+    const { at, end, action } = episode;
+    this.runAt(startTime + at, () => {
+      if (action.do === 'fault') this.addFault(action.fault, startTime + end);
+      else this.runInTurn(() => this.stopNodes(action, startTime + end, scheduleEnd));
+      this.scheduleNext(episodes, startTime, scheduleEnd);
     });
   }
 
-  private begin(action: FaultEpisode['action'], endTime: number): Promise<void> {
-    const { engine, network, stoppingNodes } = this.hosted;
-    if (action.do === 'fault') {
-      const fault = network.faults.withReservedId(action.fault);
-      this.runAt(endTime, () => this.run({ do: 'heal', ids: [fault.id as string], endOf: fault.fault }));
-      return this.run({ do: 'fault', fault });
-    }
-    const nodes = action.nodes
+  private addFault(drawn: LinkFault, endTime: number): void {
+    const fault = this.hosted.network.faults.withReservedId(drawn);
+    this.runAt(endTime, () => void this.run({ do: 'heal', ids: [fault.id as string], endOf: fault.fault }));
+    void this.run({ do: 'fault', fault });
+  }
+
+  private async stopNodes(outage: NodeOutage, endTime: number, scheduleEnd: number): Promise<void> {
+    const { engine, stoppingNodes } = this.hosted;
+    const nodes = outage.nodes
       .map((name) => engine.find(name) as number)
       .filter((node) => engine.state(node) === 'up' && !stoppingNodes.has(node));
-    if (nodes.length === 0) return Promise.resolve();
-    for (const node of nodes) this.outages.set(node, action);
-    this.runAt(endTime, () => {
-      const held = nodes.filter((node) => this.outages.get(node) === action);
+    // Real nodes can take so long to restart that an outage gets its turn after the end of the schedule.
+    if (nodes.length === 0 || engine.time.now > scheduleEnd) return;
+    for (const node of nodes) this.outages.set(node, outage);
+    const end = (): Promise<void> => {
+      const held = nodes.filter((node) => this.outages.get(node) === outage);
       for (const node of held) this.outages.delete(node);
-      return this.bringBack(held, action.do);
-    });
-    return this.run({ do: action.do, nodes: nodes.map((node) => engine.names[node] as string) });
+      return this.bringBack(held, outage.do);
+    };
+    this.runAt(endTime, () => this.runInTurn(end));
+    await this.run({ do: outage.do, nodes: nodes.map((node) => engine.names[node] as string) });
   }
 
   private async bringBack(stopped: readonly number[], cause: NodeOutage['do']): Promise<void> {
@@ -119,15 +122,17 @@ export class RandomFaultInjector {
     return network.timeline.runNow(action, () => commands.add(toTimelineCommand(action)));
   }
 
+  private runAt(at: number, act: () => void): void {
+    if (!this.hosted.closing.aborted) this.hosted.engine.time.at(at, act, 'as command');
+  }
+
   /**
-   * Calls `act` at a network time. Virtual time does not wait for promises, so `act` must take effect before it returns.
-   * Real nodes take time to change their state, so `act` then waits for its turn among the commands.
+   * Runs a change of node states. Virtual time does not wait for promises, so `change` must take effect before it
+   * returns. Real nodes take time to change their state, so `change` then waits for its turn among the commands.
    */
-  private runAt(at: number, act: () => Promise<void>): void {
-    const { hosted } = this;
-    const { time } = hosted.engine;
-    if (hosted.closing.aborted) return;
+  private runInTurn(change: () => Promise<void>): void {
+    if (this.hosted.engine.time.isVirtual) void change();
     // Actions report their errors in `Network.failure`, and `runExclusively` rejects only if the network is closing.
-    time.at(at, () => void (time.isVirtual ? act() : hosted.runExclusively(act).catch(() => {})), 'as command');
+    else this.hosted.runExclusively(change).catch(() => {});
   }
 }
