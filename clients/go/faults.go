@@ -1,4 +1,4 @@
-// This file defines the faults that Network.AddFaults injects.
+// This file defines the faults that Network.AddFaults injects, and the options of Network.InjectRandomFaults.
 
 package peerster
 
@@ -112,10 +112,11 @@ func WithStateLoss(whenGood, whenBad float64) FaultOption {
 
 // Delay returns a fault that delays each packet. The delay is constant unless [WithMaxDelay] is given.
 func Delay(delay time.Duration, options ...FaultOption) Fault {
-	return newFault(&npb.Fault{Kind: &npb.Fault_Delay{Delay: constantDelay(delay)}}, options...)
+	constant := &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
+	return newFault(&npb.Fault{Kind: &npb.Fault_Delay{Delay: constant}}, options...)
 }
 
-// WithMaxDelay distributes a [Delay] uniformly between its delay and maxDelay, which can reorder packets.
+// WithMaxDelay distributes a [Delay] or [WithDelay] uniformly between its delay and maxDelay, which can reorder packets.
 func WithMaxDelay(maxDelay time.Duration) FaultOption {
 	return func(fault *npb.Fault) error {
 		minDelay := fault.GetDelay().GetConstant()
@@ -165,6 +166,49 @@ func Slow(delay time.Duration, names ...string) Fault {
 	return newFault(&npb.Fault{Kind: &npb.Fault_Slow{Slow: &npb.SlowFault{Delay: durationpb.New(delay)}}}, At(names...))
 }
 
-func constantDelay(delay time.Duration) *npb.DelayFault {
-	return &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
+// FaultKind is a kind of fault that [Network.InjectRandomFaults] can draw.
+type FaultKind string
+
+// Fault kinds, for [WithFaultKinds].
+const (
+	// FaultPartition separates groups of nodes, in one or both directions.
+	FaultPartition FaultKind = "partition"
+	// FaultCrash kills nodes and restarts them as [Network.Restart] does.
+	FaultCrash FaultKind = "crash"
+	// FaultPause pauses and resumes nodes.
+	FaultPause FaultKind = "pause"
+	// FaultLoss drops some packets.
+	FaultLoss FaultKind = "loss"
+	// FaultDuplication duplicates some packets.
+	FaultDuplication FaultKind = "duplication"
+	// FaultDelay delays and reorders packets.
+	FaultDelay FaultKind = "delay"
+)
+
+// RandomFaultOption configures [Network.InjectRandomFaults].
+type RandomFaultOption func(*npb.RandomFaults) error
+
+// WithFaultKinds restricts random faults to the given kinds. By default, all kinds are allowed.
+func WithFaultKinds(kinds ...FaultKind) RandomFaultOption {
+	return func(faults *npb.RandomFaults) error {
+		if len(kinds) == 0 {
+			return invalidRequest("no fault kinds given: pass at least one kind, or omit WithFaultKinds to allow all")
+		}
+		for _, kind := range kinds {
+			faults.Kinds = append(faults.Kinds, string(kind))
+		}
+		return nil
+	}
+}
+
+// WithFaultNodes restricts random faults to the named nodes and their links. Other nodes can be on either side of a
+// partition. By default, all nodes are affected.
+func WithFaultNodes(names ...string) RandomFaultOption {
+	return func(faults *npb.RandomFaults) error {
+		if faults.Nodes != nil {
+			return invalidRequest("WithFaultNodes was given twice: pass all names to one call")
+		}
+		faults.Nodes = selectNodes(names...)
+		return nil
+	}
 }

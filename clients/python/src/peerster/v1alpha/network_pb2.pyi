@@ -1272,7 +1272,9 @@ class LinkSettings(google.protobuf.message.Message):
     """Optional. The probability that a datagram is lost, from 0 to 1. The default is 0."""
     @property
     def delay(self) -> global___DelayFault:
-        """Optional. The latency of each link. If unset, no latency is added."""
+        """Optional. The latency of each link. If unset, no latency is added, except by
+        `CreateNetworkRequest.default_jitter`.
+        """
 
     def __init__(
         self,
@@ -1366,6 +1368,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     ENCRYPTED_FIELD_NUMBER: builtins.int
     PRIVATE_DIRECTORY_FIELD_NUMBER: builtins.int
     DEFAULT_SEED_FIELD_NUMBER: builtins.int
+    DEFAULT_JITTER_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
     engine: global___NetworkEngine.ValueType
@@ -1432,6 +1435,12 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     default_seed: builtins.int
     """Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
     ignored if `open_existing` finds a network.
+    """
+    default_jitter: builtins.bool
+    """Optional. If true, the links of an emulated network delay each datagram by 1 to 5 ms, so that different seeds
+    produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
+    remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
+    `open_existing` finds a network. The client libraries set this field.
     """
     @property
     def topology(self) -> global___Topology:
@@ -1522,9 +1531,10 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         encrypted: builtins.bool = ...,
         private_directory: builtins.bool = ...,
         default_seed: builtins.int | None = ...,
+        default_jitter: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_default_seed", b"_default_seed"]) -> typing.Literal["default_seed"] | None: ...
     @typing.overload
@@ -2528,6 +2538,7 @@ class RunTimelineRequest(google.protobuf.message.Message):
     NETWORK_FIELD_NUMBER: builtins.int
     ENTRIES_FIELD_NUMBER: builtins.int
     DEFER_VALIDATION_FIELD_NUMBER: builtins.int
+    RANDOM_FAULTS_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     defer_validation: builtins.bool
@@ -2536,9 +2547,13 @@ class RunTimelineRequest(google.protobuf.message.Message):
     """
     @property
     def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
-        """Required. The actions to schedule, in any order. If `defer_validation` is set, entries with the same time run in
-        the order given.
+        """The actions to schedule, in any order. Required unless `random_faults` is set. If `defer_validation` is set, entries
+        with the same time run in the order given.
         """
+
+    @property
+    def random_faults(self) -> global___RandomFaults:
+        """Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`."""
 
     def __init__(
         self,
@@ -2546,10 +2561,56 @@ class RunTimelineRequest(google.protobuf.message.Message):
         network: builtins.str = ...,
         entries: collections.abc.Iterable[global___TimelineEntry] | None = ...,
         defer_validation: builtins.bool = ...,
+        random_faults: global___RandomFaults | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["random_faults", b"random_faults"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network", "random_faults", b"random_faults"]) -> None: ...
 
 global___RunTimelineRequest = RunTimelineRequest
+
+@typing.final
+class RandomFaults(google.protobuf.message.Message):
+    """A schedule of random faults, which starts immediately.
+
+    Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
+    overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
+
+    Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
+    succeed for a node that a random fault has stopped, and the node then stays down or paused.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    DURATION_FIELD_NUMBER: builtins.int
+    KINDS_FIELD_NUMBER: builtins.int
+    NODES_FIELD_NUMBER: builtins.int
+    @property
+    def duration(self) -> google.protobuf.duration_pb2.Duration:
+        """Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms."""
+
+    @property
+    def kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Optional. The allowed kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. If empty, all kinds
+        are allowed. A crashed node restarts with NODE_MEMORY_LOST.
+        """
+
+    @property
+    def nodes(self) -> global___NodeSelection:
+        """Optional. The nodes that can crash or pause, and whose links can lose, duplicate or delay datagrams. A partition
+        separates at least one of these nodes, and other nodes can be on either side. The default is all current nodes.
+        """
+
+    def __init__(
+        self,
+        *,
+        duration: google.protobuf.duration_pb2.Duration | None = ...,
+        kinds: collections.abc.Iterable[builtins.str] | None = ...,
+        nodes: global___NodeSelection | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["duration", b"duration", "nodes", b"nodes"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["duration", b"duration", "kinds", b"kinds", "nodes", b"nodes"]) -> None: ...
+
+global___RandomFaults = RandomFaults
 
 @typing.final
 class RunTimelineResponse(google.protobuf.message.Message):
@@ -2561,7 +2622,7 @@ class RunTimelineResponse(google.protobuf.message.Message):
     NOTES_FIELD_NUMBER: builtins.int
     @property
     def end_time(self) -> google.protobuf.duration_pb2.Duration:
-        """The network time at which the last action is due."""
+        """The network time at which the last action is due, or at which the random faults end."""
 
     @property
     def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:

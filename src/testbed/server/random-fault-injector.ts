@@ -1,0 +1,138 @@
+// Injects the random faults that RunTimeline requests into a running network.
+//
+// A timeline is planned in advance and fails if the network has changed. Random faults must instead give way to the
+// caller, who cannot know the schedule. The injector therefore stops only nodes that are up, and brings back only nodes
+// that it still holds. It holds a node from the start of an outage until anything else changes the node's state, or
+// until a command takes the node over. Each action is recorded like a command, so a replay needs no random schedule.
+
+import { invalidRequest } from '../../core/protocol/errors.js';
+import { Random } from '../../core/protocol/random.js';
+import type { RandomFaults } from '../../gen/peerster/v1alpha/network.js';
+import { readWholeMs } from '../engines/fault-messages.js';
+import { drawRandomFaults, type FaultEpisode, type NodeOutage } from '../scenario/churn/random-faults.js';
+import type { LinkFault } from '../scenario/faults/fault.js';
+import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
+import type { HostedNetwork } from './hosted-network.js';
+import { toTimelineCommand } from './network-messages.js';
+import { selectNodes } from './select-nodes.js';
+
+/** Maximum number of schedules that run at the same time. It keeps the number of active faults bounded. */
+const MAX_SCHEDULES = 100;
+
+export class RandomFaultInjector {
+  /** The outage that holds each stopped node, by node index. */
+  private readonly outages = new Map<number, NodeOutage>();
+  /** End times of the schedules that may still be running, in milliseconds of network time. */
+  private endTimes: number[] = [];
+  private scheduleCount = 0;
+
+  constructor(private readonly hosted: HostedNetwork) {
+    hosted.engine.observe({
+      onNodeChange: (_at, node, change) => {
+        const ownChange = this.outages.get(node)?.do === 'crash' ? 'crashed' : 'paused';
+        if (change !== ownChange) this.outages.delete(node);
+      },
+    });
+  }
+
+  /**
+   * Starts a new schedule, and returns the network time at which it ends.
+   *
+   * @throws INVALID_REQUEST or UNKNOWN_NODE, without starting anything.
+   */
+  start({ duration, kinds, nodes }: RandomFaults): number {
+    const { engine } = this.hosted;
+    const { now } = engine.time;
+    const until = readWholeMs(duration, 'duration');
+    if (until <= 0) throw invalidRequest('invalid duration of random faults: must be at least 1 ms');
+    this.endTimes = this.endTimes.filter((end) => end > now);
+    if (this.endTimes.length >= MAX_SCHEDULES)
+      throw invalidRequest(`${MAX_SCHEDULES} schedules of random faults are already running; wait until one has ended`);
+    const random = new Random(engine.seed).fork(`random faults ${this.scheduleCount}`);
+    const select = (selection = { names: [] as string[], all: true, count: 0 }) =>
+      selectNodes(engine, selection, random.fork('targets')).map((node) => engine.names[node] as string);
+    const [targets, names] = [select(nodes), select()];
+    if (names.length === 0) throw invalidRequest('the network has no nodes; add a node first');
+    this.scheduleNext(drawRandomFaults({ from: 0, until, kinds, targets, names }, random), now, now + until);
+    this.scheduleCount++;
+    this.endTimes.push(now + until);
+    return now + until;
+  }
+
+  /** Reports whether a node is down or paused because of a random fault. */
+  holds(node: number): boolean {
+    return this.outages.has(node);
+  }
+
+  /**
+   * Hands nodes over to a command that stops them, so that they stay stopped. A node that is to be paused restarts
+   * first if it is down. Returns the nodes that the command still has to change.
+   */
+  async handOver(nodes: readonly number[], command: NodeOutage['do']): Promise<number[]> {
+    const remaining = nodes.filter((node) => this.outages.get(node)?.do !== command);
+    const down = remaining.filter((node) => this.outages.get(node)?.do === 'crash');
+    for (const node of nodes) this.outages.delete(node);
+    await this.bringBack(down, 'crash');
+    return remaining;
+  }
+
+  /** Keeps one timer per schedule, so that a long schedule needs no more memory than a short schedule. */
+  private scheduleNext(episodes: Iterator<FaultEpisode, void>, startTime: number, scheduleEnd: number): void {
+    const { value: episode } = episodes.next();
+    if (episode === undefined) return;
+    const { at, end, action } = episode;
+    this.runAt(startTime + at, () => {
+      if (action.do === 'fault') this.addFault(action.fault, startTime + end);
+      else this.runInTurn(() => this.stopNodes(action, startTime + end, scheduleEnd));
+      this.scheduleNext(episodes, startTime, scheduleEnd);
+    });
+  }
+
+  private addFault(drawn: LinkFault, endTime: number): void {
+    const fault = this.hosted.network.faults.withReservedId(drawn);
+    this.runAt(endTime, () => void this.run({ do: 'heal', ids: [fault.id as string], endOf: fault.fault }));
+    void this.run({ do: 'fault', fault });
+  }
+
+  private async stopNodes(outage: NodeOutage, endTime: number, scheduleEnd: number): Promise<void> {
+    const { engine, stoppingNodes } = this.hosted;
+    const nodes = outage.nodes
+      .map((name) => engine.find(name) as number)
+      .filter((node) => engine.state(node) === 'up' && !stoppingNodes.has(node));
+    // Real nodes can take so long to restart that an outage gets its turn after the end of the schedule.
+    if (nodes.length === 0 || engine.time.now > scheduleEnd) return;
+    for (const node of nodes) this.outages.set(node, outage);
+    const end = (): Promise<void> => {
+      const held = nodes.filter((node) => this.outages.get(node) === outage);
+      for (const node of held) this.outages.delete(node);
+      return this.bringBack(held, outage.do);
+    };
+    this.runAt(endTime, () => this.runInTurn(end));
+    await this.run({ do: outage.do, nodes: nodes.map((node) => engine.names[node] as string) });
+  }
+
+  private async bringBack(stopped: readonly number[], cause: NodeOutage['do']): Promise<void> {
+    const nodes = stopped.map((node) => this.hosted.engine.names[node] as string);
+    if (nodes.length > 0)
+      await this.run(cause === 'crash' ? { do: 'restart', nodes, memory: 'lost' } : { do: 'resume', nodes });
+  }
+
+  private run(action: TimelineAction): Promise<void> {
+    const { network, commands } = this.hosted;
+    return network.timeline.runNow(action, () => commands.add(toTimelineCommand(action)));
+  }
+
+  private runAt(at: number, act: () => void): void {
+    if (!this.hosted.closing.aborted) this.hosted.engine.time.at(at, act, 'as command');
+  }
+
+  /**
+   * Runs a change of node states. Virtual time does not wait for promises, so `change` must take effect before it
+   * returns. Real nodes take time to change their state, so `change` then waits for its turn among the commands.
+   */
+  private runInTurn(change: () => Promise<void>): void {
+    if (this.hosted.engine.time.isVirtual) void change();
+    // Actions report their errors in `Network.failure`, and `runExclusively` rejects only if the network is closing.
+    else this.hosted.runExclusively(change).catch(() => {});
+  }
+}
