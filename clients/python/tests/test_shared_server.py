@@ -39,6 +39,7 @@ def test_crashed_or_stopped_server_is_replaced(
     peerster_network: StartNetwork, monkeypatch: pytest.MonkeyPatch, number: int, is_idle: bool
 ) -> None:
     monkeypatch.setattr("pytest_peerster._servers._RESPONSE_TIMEOUT_SECONDS", 0.5)
+    monkeypatch.setattr("pytest_peerster._digests._TIMEOUT_SECONDS", 0.5)
     with peerster_network() as first:
         if is_idle:
             first.close()
