@@ -23,7 +23,7 @@ describe('the outputs of handlers', () => {
     await using loop = new EventLoop(network);
     await loop.start(async (app) => {
       await send(app, 'valid');
-      for (const payload of ['', 'é'.repeat(4_097), '\ud800', Uint8Array.of(1), Uint8Array.of(1)])
+      for (const payload of ['', 'é'.repeat(4_097), Uint8Array.of(1), Uint8Array.of(1)])
         await expect(send(app, payload)).rejects.toThrow(/text|cluster/);
       await expect(send(app, 'a', { requestId: 'r' })).rejects.toThrow('best-effort');
     }, 'n1');

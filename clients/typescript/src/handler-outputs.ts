@@ -12,7 +12,6 @@ const MAX_PAYLOAD_BYTES = 8_192;
 const MAX_LOG_CHARACTERS = 2_000;
 /** Keeps a request with the largest outputs below gRPC's limit of 4 MiB. */
 const MAX_OUTPUTS_PER_REQUEST = 256;
-const LONE_SURROGATE = /\p{Cs}/u;
 
 /** The changes that a loop has not sent yet. */
 export class UnsentChanges {
@@ -48,7 +47,7 @@ function createRequest(): api.RunEventLoopRequest {
 export function toBestEffortSend(request: SendMessageRequest): api.BestEffortSend | undefined {
   const { bestEffort, destination, text, data, topic, requestId, minReplicas, timeout } = request;
   if (!bestEffort || topic || requestId || minReplicas || fromDuration(timeout) < 0) return undefined;
-  const isText = typeof text === 'string' && text !== '' && !LONE_SURROGATE.test(text);
+  const isText = typeof text === 'string' && text !== '';
   const size = isText ? Buffer.byteLength(text) : (data?.length ?? 0);
   if (size === 0 || size > MAX_PAYLOAD_BYTES || (text && data?.length)) return undefined;
   // The handler may reuse its buffer.
