@@ -31,6 +31,8 @@ const STOP_REPORT_TIMEOUT_MS = 1_000;
 
 /** Time after which a best-effort send is given up, because the node's process may have been paused meanwhile. */
 const SEND_TIMEOUT_MS = 1_000;
+/** The statuses with which a send ends if its node has stopped or is paused. */
+const NODE_UNAVAILABLE: ReadonlySet<unknown> = new Set([Status.UNAVAILABLE, Status.DEADLINE_EXCEEDED]);
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
 export function nameOf(path: string): string {
@@ -104,7 +106,7 @@ export class HandlerCalls {
       else if (state === 'up') return await this.sendByCall(node, send);
     } catch (error) {
       const failure = toCallError(error, { ...this.stream, trailer: Metadata() });
-      if (failure.code !== Status.UNAVAILABLE) return failure;
+      if (!NODE_UNAVAILABLE.has(failure.code)) return failure;
     }
     return undefined;
   }
@@ -134,7 +136,7 @@ export class HandlerCalls {
       handler: '',
     };
     const { error } = await this.invoke(call, new AbortController());
-    return error?.code === Status.UNAVAILABLE || error?.code === Status.DEADLINE_EXCEEDED ? undefined : error;
+    return NODE_UNAVAILABLE.has(error?.code) ? undefined : error;
   }
 
   private async invoke(call: HandlerCall, controller: AbortController): Promise<CallResult> {

@@ -65,6 +65,7 @@ function render(hosted: HostedNetwork, format: FailureReportFormat, call: CallCo
       return renderWithinLimit(hosted, renderDiagram);
     case FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY:
       return '';
+    case FailureReportFormat.UNRECOGNIZED:
     default:
       throw invalidRequest(`invalid format ${format}: must be 0 (summary), 1 (trace), 2 (diagram) or 3 (digest only)`);
   }

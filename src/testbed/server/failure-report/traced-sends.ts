@@ -51,6 +51,6 @@ function recordFailure(trace: Trace, node: number, subject: string, payload: Pay
 
 /** Returns the first part of an error's message, without the advice that follows it. */
 export function describeError(error: unknown): string {
-  const message = error instanceof ServerError ? error.details : (error as Error).message;
-  return shorten(String(message).split(/[;.] /, 1)[0] as string, MAX_LENGTH);
+  const message = error instanceof ServerError ? error.details : error instanceof Error ? error.message : String(error);
+  return shorten(message.split(/[;.] /, 1)[0] as string, MAX_LENGTH);
 }
