@@ -54,7 +54,7 @@ interface Transit {
 }
 
 /** The circumstances in which a node accepted a private message. */
-export interface Acceptance {
+interface Acceptance {
   readonly at: number;
   /** The offset in the node's log, or 0 for a best-effort message. */
   readonly offset: bigint;

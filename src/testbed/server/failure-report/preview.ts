@@ -4,7 +4,7 @@ import { fingerprint, fingerprintBytes } from '../../../core/hashing/fingerprint
 import { formatCount } from '../../../text/format.js';
 
 /** Maximum number of characters or bytes that the trace retains of a payload or a line. */
-export const MAX_PREVIEW_LENGTH = 300;
+const MAX_PREVIEW_LENGTH = 300;
 
 export type Payload = string | Uint8Array;
 

@@ -155,7 +155,7 @@ export function describeEnd({ faults }: HostedNetwork): string {
 }
 
 /** Returns the number of decimals that the times in seconds need. */
-export function countTimeDigits({ events }: TraceView): number {
+function countTimeDigits({ events }: TraceView): number {
   return events.every(({ at }) => Number.isInteger(at)) ? 3 : 6;
 }
 
