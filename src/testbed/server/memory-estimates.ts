@@ -36,8 +36,8 @@ const BYTES = {
   origin: 200,
   /** The stream of one node in a watch of all nodes. */
   nodeStream: 30_000,
-  /** An event in the trace, with a payload of typical length. */
-  traceEvent: 500,
+  /** An event in the trace, without the payload that it shares with the logs. */
+  traceEvent: 250,
   /** One byte of a request or of a graph or trace file, after parsing. Two bytes can encode a whole object. */
   parsedByte: 60,
   /** One character of a network file, in the YAML syntax tree. */

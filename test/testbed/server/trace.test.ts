@@ -219,9 +219,9 @@ describe('the trace', () => {
     await cut(500);
     await node('n1').sendMessage({ text: 'request', destination: 'n2' });
     await networks.advance({ duration: toDuration(3_000) });
-    await callError(node('n1').sendMessage({ text: 'lost', destination: 'nobody' }));
+    await callError(node('n1').sendMessage({ text: 'lost', destination: 'n9' }));
     expect(await report(SUMMARY)).toMatch(
-      /privately to n2: request\n.*healed.*\n.*to nobody: lost {2}\(failed: no route/,
+      /privately to n2: request\n.*healed.*\n.*to n9: lost {2}\(failed: no route/,
     );
     expect(await lines(/request/)).toEqual([
       'n1 send #1 private to n2: request',
