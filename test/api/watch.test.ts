@@ -283,7 +283,7 @@ test('the server removes its listener after the last watcher disconnects', async
   const callers = Array.from({ length: 3 }, () => new AbortController());
   const watches = callers.map(({ signal }) => stepReader(client.watchRumors({}, { signal })));
   await Promise.all(watches.map((watch) => watch.next()));
-  expect(control.listeners).toBe(1);
+  expect(control.listeners).toBe(1 + callers.length); // One for the log, and one best-effort queue per watcher.
   for (const caller of callers) caller.abort();
   await Promise.allSettled(watches.map((watch) => watch.next()));
   await expect.poll(() => control.listeners).toBe(0);

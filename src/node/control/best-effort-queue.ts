@@ -12,7 +12,7 @@ import { type EntryFilter, matchesFilter, NO_POSITION, type VisibleEntry } from 
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
 
 /** A best-effort message in the form of a log entry. Its position is `NO_POSITION`. */
-export type BestEffortEntry = VisibleEntry & { readonly content: Content };
+type BestEffortEntry = VisibleEntry & { readonly content: Content };
 
 /** Describes a best-effort message. `receivedFrom` is undefined if this node has sent the message. */
 export function toBestEffortEntry(
