@@ -560,7 +560,9 @@ class Node:
         request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.duration(timeout))
         return list((self._call(self.rpc.Join, request, timeout=None)).reached_addresses)
 
-    def update_tags(self, tags: Mapping[str, str] | None = None, *, remove: str | Iterable[str] = ()) -> dict[str, str]:
+    def update_tags(
+        self, tags: Mapping[str, str] | None = None, *, remove: str | Iterable[str] = ()
+    ) -> dict[str, str]:
         """Sets and removes tags of the node in one step. Other tags keep their values.
 
         Args:

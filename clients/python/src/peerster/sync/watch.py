@@ -270,7 +270,9 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         if not page.messages and not page.next_page_token:
             raise _virtual_timeout_error(timeout, page.explanation)
 
-    def _read_response(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> pb.WatchRumorsResponse:
+    def _read_response(
+        self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline
+    ) -> pb.WatchRumorsResponse:
         """Returns the next response. After a timeout, asks the network server which private messages are missing."""
         try:
             return responses.read(deadline)
