@@ -116,3 +116,16 @@ def test_asyncio_handlers_log_at_their_own_node(create_network: StartNetwork) ->
         lines = [line for line in report(network).text.splitlines() if "written by" in line]
     assert len(lines) == 2
     assert all(line[-2:].lower() in line for line in lines)
+
+
+def test_timer_of_the_loop_continues_after_its_log_lines_are_sent(create_network: StartNetwork) -> None:
+    def inject() -> None:
+        for _ in range(300):  # Fills a request, which is sent before the call.
+            log.info("about to kill")
+        network.kill("n2")
+        log.info("has killed")
+
+    with create_network(None, nodes=2) as network, EventLoop(network) as loop:
+        loop.call_later(1, inject)
+        loop.run_for(2)
+        assert "has killed" in report(network).text
