@@ -220,9 +220,7 @@ describe('the trace', () => {
     await node('n1').sendMessage({ text: 'request', destination: 'n2' });
     await networks.advance({ duration: toDuration(3_000) });
     await callError(node('n1').sendMessage({ text: 'lost', destination: 'n9' }));
-    expect(await report(SUMMARY)).toMatch(
-      /privately to n2: request\n.*healed.*\n.*to n9: lost {2}\(failed: no route/,
-    );
+    expect(await report(SUMMARY)).toMatch(/privately to n2: request\n.*healed.*\n.*to n9: lost {2}\(failed: no route/);
     expect(await lines(/request/)).toEqual([
       'n1 send #1 private to n2: request',
       expect.stringMatching(/^n2 arrive #1 from n1 after \d{3,}/),
