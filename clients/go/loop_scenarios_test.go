@@ -35,7 +35,7 @@ func TestEventLoopScenarios(t *testing.T) {
 	check(t, json.Unmarshal(must(os.ReadFile("../../test/fixtures/event-loop-scenarios.json"))(t), &scenarios))
 	for _, scenario := range scenarios {
 		t.Run(scenario.Name, func(t *testing.T) {
-			options := []peerster.NetworkOption{peerster.WithNodes(scenario.Network.Nodes), peerster.WithSeed(1)}
+			options := []peerster.NetworkOption{peerster.WithNodes(scenario.Network.Nodes), peerster.WithSeed(1), peerster.WithDelay(0)}
 			if scenario.Network.Cluster {
 				options = append(options, peerster.WithJoin("n1"))
 			}
@@ -155,6 +155,8 @@ func (in *interpreter) act(ctx context.Context, words [4]string, app *peerster.A
 		log("instances=" + strings.Join(slices.Sorted(maps.Keys(maps.Collect(in.instances.All()))), ","))
 	case "send":
 		_, err = app.Node().Send(ctx, argument)
+	case "bestEffort":
+		_, err = app.Node().Send(ctx, words[2], peerster.WithDestination(argument), peerster.WithBestEffort())
 	case "sendFrom":
 		_, err = in.network.Node(argument).Send(ctx, words[2], peerster.WithTopic(words[3]))
 	case "readFrom":

@@ -30,16 +30,17 @@ import (
 // A Network is safe for concurrent use. Its methods return errors of type [*Error].
 type Network struct {
 	// RPC is the generated gRPC client, for RPCs that have no method here. Set Network in each request to Name().
-	RPC        npb.NetworkServiceClient
-	address    string
-	token      string
-	name       string
-	seed       uint64
-	isEmulated bool
-	connection *grpc.ClientConn
-	clients    sync.Map // node name to *Node
-	warn       func(note string)
-	release    func() // frees what StartNetwork acquired; nil for a network from OpenNetwork
+	RPC         npb.NetworkServiceClient
+	address     string
+	token       string
+	name        string
+	seed        uint64
+	isEmulated  bool
+	connection  *grpc.ClientConn
+	clients     sync.Map // node name to *Node
+	warn        func(note string)
+	beforeClose func() // may be nil
+	release     func() // frees what StartNetwork acquired; nil for a network from OpenNetwork
 }
 
 // OpenNetwork returns a client for the named network on the running server at address (host:port). The caller must call
@@ -76,6 +77,7 @@ func connectNetwork(ctx context.Context, address string, c *config.Network) (*Ne
 		return nil, err
 	}
 	n.name, n.seed, n.isEmulated = summary.Name, summary.Seed, summary.Engine == EngineEmulated
+	n.beforeClose = c.BeforeClose
 	return n, nil
 }
 
@@ -123,6 +125,9 @@ func (n *Network) Seed() uint64 { return n.seed }
 // Close closes the connection. Unless the network comes from [OpenNetwork], Close also stops the nodes and frees their
 // resources. It is safe to call Close more than once.
 func (n *Network) Close() error {
+	if n.beforeClose != nil {
+		n.beforeClose()
+	}
 	err := closeConnection(n.connection)
 	if n.release != nil {
 		n.release()
@@ -297,6 +302,25 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 		return "", err
 	}
 	return ids[0], nil
+}
+
+// InjectRandomFaults schedules random faults for the given duration of network time, and returns immediately.
+//
+// The seed determines the faults. Each call uses a random subset of the kinds. The faults last from a millisecond to
+// several seconds and can overlap. At the end, these faults are healed and their nodes run again. The caller's own faults
+// remain, and nodes that the caller kills or pauses stay that way. InjectRandomFaults fails with reason INVALID_REQUEST
+// if a kind is unknown or the duration is not positive.
+//
+//	err := network.InjectRandomFaults(ctx, 10*time.Second, peerster.WithFaultNodes("n1..n3"))
+func (n *Network) InjectRandomFaults(ctx context.Context, duration time.Duration, options ...RandomFaultOption) error {
+	faults := &npb.RandomFaults{Duration: durationpb.New(duration)}
+	for _, option := range options {
+		if err := option(faults); err != nil {
+			return err
+		}
+	}
+	_, err := n.RPC.RunTimeline(ctx, &npb.RunTimelineRequest{Network: n.name, RandomFaults: faults})
+	return wrap(err)
 }
 
 // Heal removes the faults with the given IDs, or all faults if no ID is given. It fails with reason UNKNOWN_FAULT if an

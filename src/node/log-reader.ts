@@ -13,9 +13,12 @@ import type { ChangeNotifier, Waiter } from './control/change-notifier.js';
 import type { ReadonlyNodeControl } from './control/node-control.js';
 import { WorkQueue } from './work-queue.js';
 
+/** The position of a best-effort message, which is not in the log. */
+export const NO_POSITION = -1;
+
 /** A message or a gap as users see it. */
 export interface VisibleEntry<From = Peer> {
-  /** Zero-based position in the log. */
+  /** Zero-based position in the log, or `NO_POSITION`. */
   readonly position: number;
   readonly kind: LogEntryKind;
   readonly origin: string;
@@ -80,7 +83,7 @@ export function isTruncated(log: MessageLog, filter: EntryFilter = {}): boolean 
   return log.mayHaveDeleted(0, filter);
 }
 
-function matches(entry: VisibleEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
+export function matchesFilter(entry: VisibleEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
   if (topic !== undefined && entry.content !== undefined && entry.content.attributes.topic !== topic) return false;
   // A damaged record without an ID may have been any private message of its origin.
   if (entry.gap?.lastId === 0) return origin === undefined || nodeNameOf(entry.origin) === origin;
@@ -118,6 +121,8 @@ export interface LogQuery extends ReadLimits {
   readonly filter: EntryFilter;
   /** If true, the read goes from newer to older entries. Deleted entries then end it without an error. */
   readonly isBackward?: boolean;
+  /** Position before which a forward read stops. Default: the end of the log. */
+  readonly end?: number | undefined;
 }
 
 /** Maximum number of entries that one scan reads, whether or not they match the filter. It also caps a batch. */
@@ -128,11 +133,11 @@ const MAX_SCANNED_ENTRIES = 1_024;
  * RESUME_TOKEN_EXPIRED if a matching entry may have been deleted.
  */
 export function scanLog(log: MessageLog, start: number, query: LogQuery): LogPage {
-  const { filter, isBackward } = query;
+  const { filter, isBackward, end = log.end } = query;
   const found: VisibleEntry[] = [];
   let bytes = 0;
   let position = start;
-  const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < log.end);
+  const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < Math.min(end, log.end));
   const toPage = (isBlocked: boolean): LogPage => ({ found, bytes, position, isBlocked, hasMore: hasMore() });
   for (let scanned = 0; hasMore(); scanned++) {
     const candidate = isBackward ? log.seekBack(position, filter) : log.seek(position, filter);
@@ -143,7 +148,7 @@ export function scanLog(log: MessageLog, start: number, query: LogQuery): LogPag
     if (stored === undefined) return toPage(true);
     const entry = toVisible(stored, position);
     position += isBackward ? -1 : 1;
-    if (entry === undefined || !matches(entry, filter)) continue;
+    if (entry === undefined || !matchesFilter(entry, filter)) continue;
     found.push(entry);
     bytes += responseSize(entry);
   }

@@ -80,6 +80,7 @@ class Interpreter {
       time: async (label) => log(`${label} ${Math.round((await (app ?? loop).time()) - this.startTime)}`),
       instances: () => log(`instances=${[...this.instances.keys()].sort().join()}`),
       send: (text) => app?.node.send(text),
+      bestEffort: (destination, text) => app?.node.send(text, { destination, bestEffort: true }),
       sendFrom: (node, text, topic) => network.node(node).send(text, { topic }),
       readFrom: (node) => network.node(node).messages().next(),
       replicate: (text, ms) =>
@@ -96,7 +97,7 @@ describe.each([
   ['in process', (options: NetworkOptions) => Network.create(connectInProcess(), toCreateRequest(options))],
 ])('EventLoop %s', (_, open) => {
   test.each(SCENARIOS)('$name', async ({ network: { cluster, ...options }, steps, trace = [], error = '^$' }) => {
-    await using network = await open({ ...options, seed: 1, ...(cluster && { join: ['n1'] }) });
+    await using network = await open({ ...options, seed: 1, delay: 0, ...(cluster && { join: ['n1'] }) });
     if (cluster) await network.awaitConverged();
     await using loop = new EventLoop(network);
     const interpreter = new Interpreter(network, loop, await loop.time());

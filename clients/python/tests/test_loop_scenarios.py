@@ -100,6 +100,8 @@ class Interpreter:
                 self.trace.append(f"{name} instances={','.join(sorted(self.instances))}")
             case ["send", text]:
                 yield app.node.send(text)
+            case ["bestEffort", node, text]:
+                yield app.node.send(text, destination=node, best_effort=True)
             case ["sendFrom", node, text, *topic]:
                 yield self.network[node].send(text, topic="".join(topic))
             case ["readFrom", node]:
@@ -131,7 +133,7 @@ def test_scenario(create_network: StartNetwork, scenario: dict[str, Any], client
             await Interpreter(network, loop, await loop.time(), trace).run(scenario["steps"])
 
     expectation = pytest.raises(PeersterError, match=scenario["error"]) if "error" in scenario else nullcontext()
-    with create_network(None, seed=1, **options) as network, expectation:
+    with create_network(None, seed=1, delay=0, **options) as network, expectation:
         if "join" in options:
             network.await_converged()
         if client == "asyncio":

@@ -136,6 +136,11 @@ function createMessageSender(
         'UNSUPPORTED',
         (term) => `${node.name} is an external program and cannot wait for replicas; omit ${term('min_replicas')}`,
       );
+    if (request.bestEffort)
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `${node.name} is an external program and cannot send best-effort messages; send an ordinary private message instead`,
+      );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
     return responses.getOrRun(requestId, fingerprint(content), () => publish(node, request, onPublish));

@@ -51,6 +51,7 @@ import {
 import { checkAllNodesMethod } from './all-nodes.js';
 import { runEventLoop, withLoopSupport } from './event-loop/run-event-loop.js';
 import { getFailureReport } from './failure-report/report.js';
+import { withTracedSends } from './failure-report/traced-sends.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { withLastingPolls } from './long-polls.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
@@ -215,7 +216,11 @@ function describeFault({ faults }: HostedNetwork, fault: ActiveFault): Fault {
   return toFaultMessage(fault.id, fault, faults.remainingMs(fault.id));
 }
 
-const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, deferValidation }) => {
+const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, deferValidation, randomFaults }) => {
+  if (randomFaults !== undefined) {
+    if (entries.length > 0) throw invalidRequest('random faults cannot be combined with entries; use two calls');
+    return { endTime: toDuration(hosted.randomFaults.start(randomFaults)), notes: [] };
+  }
   // A replay may be empty, but a timeline may not.
   if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries');
   const { engine, random } = hosted;
@@ -331,10 +336,11 @@ function withRouteAnnouncement(method: RpcMethod, networks: NetworkRegistry): Rp
   };
 }
 
-/** Returns the destination in a SendMessage request, or an empty string if the request cannot be decoded. */
+/** Returns the destination to which a SendMessage request awaits a route. Empty for a malformed or best-effort one. */
 function destinationOf(request: Uint8Array): string {
   try {
-    return SendMessageRequest.decode(request).destination;
+    const { destination, bestEffort } = SendMessageRequest.decode(request);
+    return bestEffort ? '' : destination;
   } catch {
     return '';
   }
@@ -409,7 +415,7 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
   }
   const { hosted, node } = findNode(networks, call);
   return withLastingPolls(hosted, node, () =>
-    withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node)),
+    withTracedSends(hosted, node, withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node))),
   );
 }
 

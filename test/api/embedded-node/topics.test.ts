@@ -129,7 +129,7 @@ test('a node refuses invalid content and publishes nothing', async () => {
   await expect(client.send(new Uint8Array(8_193))).rejects.toThrow('too long: 8193 bytes');
   await expect(client.send('a', { topic: 'a.*' })).rejects.toThrow('invalid topic "a.*"');
   await expect(client.send('a', { topic: 'x'.repeat(256) })).rejects.toThrow('topic is too long');
-  await expect(client.send(NUL, { destination: 'Bob' })).rejects.toThrow('a private message cannot');
+  await expect(client.send(NUL, { destination: 'Bob', topic: 't' })).rejects.toThrow('a private message cannot');
   await expect(ann.send('a', { destination: 'Bob', topic: 't' })).rejects.toThrow('a private message cannot');
   await expect(client.rpc.sendMessage({ text: 'a', data: NUL })).rejects.toThrow('mutually exclusive');
   await expect(client.rpc.batchSendMessages({ texts: ['a'], data: [NUL] })).rejects.toThrow('mutually exclusive');
@@ -150,4 +150,21 @@ test('outside a cluster, topics and binary payloads are refused with an error th
     () => ann.send(NUL),
   ];
   for (const call of calls) await expect(call()).rejects.toThrow('-cluster=NAME');
+});
+
+test('a binary private message survives a restart, and a best-effort message reaches only the open watch', async () => {
+  const options = { cluster: 'red', directories: { data: join(directory, 'private') } };
+  const bob = await startNode('Bob', options);
+  const ann = await startNode('Ann', { cluster: 'red', peers: [bob] });
+  const watch = bob.watch();
+  await ann.send(NUL, { destination: 'Bob' });
+  expect((await watch.next()).value).toMatchObject({ data: { length: 1 }, bestEffort: false, offset: 1 });
+  expect(await ann.send('beat', { destination: 'Bob', bestEffort: true })).toMatchObject({
+    bestEffort: true,
+    offset: 0,
+  });
+  expect((await watch.next()).value).toMatchObject({ origin: 'Ann', text: 'beat', bestEffort: true, offset: 0 });
+  await bob.close();
+  const messages = await toArray((await startNode('Bob', options)).messages());
+  expect(messages.map(({ kind, data }) => [kind, hex(data)])).toEqual([['private', '00']]);
 });

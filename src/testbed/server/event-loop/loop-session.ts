@@ -16,6 +16,7 @@ import type { HostedNetwork } from '../hosted-network.js';
 import { Applications } from './applications.js';
 import { HandlerCalls, toCallError } from './handler-calls.js';
 import { LivelockDetector } from './livelock.js';
+import { LoopTracer } from './loop-tracer.js';
 import { Scheduler } from './scheduler.js';
 
 /** Maximum network time between two checks of a condition that can change without an event. */
@@ -30,6 +31,7 @@ export class LoopSession {
   private readonly scheduler: Scheduler;
   private readonly applications: Applications;
   private readonly calls: HandlerCalls;
+  private readonly tracer: LoopTracer;
   private readonly waiter = new Waiter();
   private readonly stopObserving: () => void;
   private detector = new LivelockDetector(0);
@@ -50,6 +52,7 @@ export class LoopSession {
     const maxClockOffsetMs = readTime(clockSkew, 'clock_skew') ?? 0;
     this.applications = new Applications(hosted, this.scheduler, maxClockOffsetMs, () => this.waiter.wake());
     this.calls = new HandlerCalls(hosted, methods, stream);
+    this.tracer = new LoopTracer(hosted.trace, this.time);
     this.stopObserving = hosted.engine.observe({
       onNodeChange: (_at, node, change) => {
         this.applications.onNodeChange(node, change);
@@ -68,11 +71,10 @@ export class LoopSession {
   /** Handles a request. Never rejects, because the response contains the error. */
   async handle(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
     try {
-      this.scheduler.consume(request.consumedEventCount);
-      this.livelock?.recordEvents(request.consumedEventCount);
+      const error = await this.applyProgress(request);
       for (const timer of request.newTimers) this.addTimer(timer);
       for (const id of request.canceledTimerIds) this.scheduler.cancelTimer(id);
-      return this.respond(await this.perform(request));
+      return this.respond(error ? { outcome: { $case: 'error', value: error } } : await this.perform(request));
     } catch (error) {
       const value = toCallError(error, { ...this.stream, trailer: Metadata() });
       return this.respond({ outcome: { $case: 'error', value } });
@@ -95,6 +97,7 @@ export class LoopSession {
 
   private respond({ batch, outcome }: Reply): api.RunEventLoopResponse {
     this.respondedAt = this.hosted.lastCallAt = performance.now();
+    this.tracer.onResponse();
     return { state: describeState(this.hosted), batch, outcome };
   }
 
@@ -108,6 +111,36 @@ export class LoopSession {
   private reportLivelock(description: string): Reply {
     const where = `${(this.time.now / 1_000).toFixed(3)} s (seed ${this.hosted.engine.seed})`;
     return { outcome: { $case: 'livelock', value: `livelock at ${where}: ${description}` } };
+  }
+
+  /**
+   * Consumes the events and applies the outputs in the order of the client. Returns the error of the first send that
+   * has failed. The rest still takes effect, because the client does not repeat it.
+   */
+  private async applyProgress(request: api.RunEventLoopRequest): Promise<api.CallError | undefined> {
+    const { consumedEventCount, outputs } = request;
+    checkOutputs(request);
+    this.tracer.onRequest();
+    let consumed = 0;
+    let firstError: api.CallError | undefined;
+    for (const { taskId, consumedEventCount: count, output } of outputs) {
+      this.consume(count - consumed);
+      consumed = count;
+      const task = this.scheduler.findTask(taskId);
+      if (output?.$case === 'log') this.tracer.onLog(task ?? taskId, output.value);
+      if (output?.$case !== 'send' || task === undefined) continue;
+      this.tracer.endBackdating();
+      const error = await this.calls.send(task, output.value);
+      this.livelock?.recordCause(`a handler of ${this.hosted.engine.names[task.node ?? -1] ?? 'the loop'}`);
+      firstError ??= error;
+    }
+    this.consume(consumedEventCount - consumed);
+    return firstError;
+  }
+
+  private consume(count: number): void {
+    this.scheduler.consume(count, this.tracer.onConsumed);
+    this.livelock?.recordEvents(count);
   }
 
   private addTimer({ id, taskId, dueTime, interval, handler }: api.LoopTimer): void {
@@ -212,6 +245,7 @@ export class LoopSession {
     if (result !== undefined && task.isRunnable)
       return { outcome: { $case: 'result', value: result }, batch: isBatchStale ? await this.offer() : undefined };
     scheduler.suspend(task);
+    this.tracer.onSuspended(task, call);
     this.livelock?.recordWait(task.waitCount);
     void pending.then((value) => {
       scheduler.resume(task, value);
@@ -223,6 +257,19 @@ export class LoopSession {
 
 export function describeState({ incarnation, engine, nodeChangeCount }: HostedNetwork): api.NetworkState {
   return { networkId: incarnation, time: toDuration(roundToMicroseconds(engine.time.now)), nodeChangeCount };
+}
+
+/** Throws INVALID_REQUEST if an output is empty, or if its position among the consumed events is impossible. */
+function checkOutputs({ outputs, consumedEventCount: max }: api.RunEventLoopRequest): void {
+  let min = 0;
+  for (const [index, { consumedEventCount: count, output }] of outputs.entries()) {
+    if (output === undefined) throw invalidRequest(`outputs[${index}] is empty; set "send" or "log"`);
+    if (count < min || count > max)
+      throw invalidRequest(
+        `invalid outputs[${index}].consumed_event_count ${count}: must be between ${min} and ${max}`,
+      );
+    min = count;
+  }
 }
 
 /** Converts an optional duration to milliseconds, with the resolution of network time. */
