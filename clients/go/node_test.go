@@ -81,7 +81,7 @@ func TestSendBatchPublishesAllMessagesOrNone(t *testing.T) {
 
 func TestSendAppliesRequestIDReplicasAndTimeout(t *testing.T) {
 	t.Parallel()
-	ctx, network := testContext(t), createNetwork(t)
+	ctx, network := testContext(t), createNetwork(t, peerster.WithDelay(0))
 	node := network.Node("n1")
 	for range 2 {
 		expectEqual(t, must(node.Send(ctx, "once", peerster.WithRequestID("a")))(t).Id, 1)

@@ -15,11 +15,7 @@ import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import type {
-  CreateNetworkRequest,
-  NetworkServiceDefinition,
-  TimelineEntry,
-} from '../../gen/peerster/v1alpha/network.js';
+import type { CreateNetworkRequest, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { VERSION } from '../../version.js';
 import { UnicastTracer } from '../checker/unicast-tracer.js';
@@ -43,6 +39,7 @@ import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.j
 import { RandomFaultInjector } from './random-fault-injector.js';
 import { RemoteNodeRoute } from './remote-node-route.js';
 import { ResumeTokenGuard } from './resume-token-guard.js';
+import type { TimelineCommand } from './timeline-command.js';
 
 interface HostedNetworkOptions {
   /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
@@ -379,8 +376,6 @@ class TimedFaults {
 const MAX_COMMANDS = 10_000;
 /** Maximum number of entries in the list of operations that a replay cannot reproduce. */
 const MAX_OMITTED = 100;
-
-export type TimelineCommand = NonNullable<TimelineEntry['action']>;
 
 interface RecordedCommand {
   /** Time of the command, in milliseconds of network time. */

@@ -13,20 +13,14 @@ import * as api from '../../gen/peerster/v1alpha/network.js';
 import { checkStrategyName } from '../../node/option-checks.js';
 import type { Result, Violation } from '../checker/result.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
-import {
-  readFaultKind,
-  readLinkSelection,
-  readRestartMemory,
-  readWholeMs,
-  toFaultMessage,
-} from '../engines/fault-messages.js';
+import { readFaultKind, readLinkSelection, readRestartMemory, readWholeMs } from '../engines/fault-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import { faultDefinition, type LinkFault, validateFaultDuration } from '../scenario/faults/fault.js';
 import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
-import type { HostedNetwork, TimedFault, TimelineCommand } from './hosted-network.js';
+import type { HostedNetwork, TimedFault } from './hosted-network.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
 
@@ -181,34 +175,6 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
     return [name, unit in READERS ? READERS[unit]?.(value as never) : value];
   });
   return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
-}
-
-/** Converts a timeline action to its API form. This is the inverse of `readAction`. */
-export function toTimelineCommand(action: TimelineAction): TimelineCommand {
-  const select = (names: NodePatterns): api.NodeSelection => ({ names: [...names], all: false, count: 0 });
-  switch (action.do) {
-    case 'fault':
-      return { $case: 'fault', value: toFaultMessage(action.fault.id ?? '', action.fault, action.duration) };
-    case 'heal':
-      return { $case: 'heal', value: { ids: [...action.ids] } };
-    case 'add':
-      return { $case: 'add', value: api.NewNode.fromPartial(action as never) };
-    case 'restart':
-      return {
-        $case: 'restart',
-        value: { nodes: select(action.nodes), memory: stringToEnum(api.NodeMemory, action.memory) },
-      };
-    case 'link':
-    case 'unlink':
-      return { $case: action.do, value: { a: action.ends[0], b: action.ends[1] } };
-    case 'publish':
-      return { $case: 'publish', value: { node: action.from, text: action.text } };
-    case 'crash':
-    case 'pause':
-    case 'resume':
-    case 'remove':
-      return { $case: action.do, value: select(action.nodes) };
-  }
 }
 
 /**

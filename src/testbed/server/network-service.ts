@@ -66,10 +66,11 @@ import {
   listRumors,
 } from './methods/queries.js';
 import { advance, awaitConverged, runUntil } from './methods/run-until.js';
-import { readFault, readReplay, readTimeline, toNetworkMessage, toTimelineCommand } from './network-messages.js';
+import { readFault, readReplay, readTimeline, toNetworkMessage } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
 import { programPolicyForCall } from './program-messages.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
+import { toTimelineCommand } from './timeline-command.js';
 import { watchNetwork } from './watch-network.js';
 
 /** Creates the NetworkService handlers. The handlers of event loops can call `methods`. */

@@ -8,16 +8,27 @@
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import type { RandomFaults } from '../../gen/peerster/v1alpha/network.js';
+import type { Engine } from '../engines/engine.js';
 import { readWholeMs } from '../engines/fault-messages.js';
+import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { drawRandomFaults, type FaultEpisode, type NodeOutage } from '../scenario/churn/random-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
-import type { HostedNetwork } from './hosted-network.js';
-import { toTimelineCommand } from './network-messages.js';
 import { selectNodes } from './select-nodes.js';
+import { type TimelineCommand, toTimelineCommand } from './timeline-command.js';
 
 /** Maximum number of schedules that run at the same time. It keeps the number of active faults bounded. */
 const MAX_SCHEDULES = 100;
+
+/** The part of `HostedNetwork` that the injector uses. */
+interface InjectorHost {
+  readonly engine: Engine;
+  readonly network: ScenarioRunner;
+  readonly commands: { add(command: TimelineCommand): void };
+  readonly stoppingNodes: ReadonlySet<number>;
+  readonly closing: AbortSignal;
+  runExclusively(command: () => Promise<void>): Promise<void>;
+}
 
 export class RandomFaultInjector {
   /** The outage that holds each stopped node, by node index. */
@@ -26,7 +37,7 @@ export class RandomFaultInjector {
   private endTimes: number[] = [];
   private scheduleCount = 0;
 
-  constructor(private readonly hosted: HostedNetwork) {
+  constructor(private readonly hosted: InjectorHost) {
     hosted.engine.observe({
       onNodeChange: (_at, node, change) => {
         const ownChange = this.outages.get(node)?.do === 'crash' ? 'crashed' : 'paused';

@@ -15,9 +15,10 @@ import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { estimateNamedLinks, estimateNodes } from '../memory-estimates.js';
-import { readStrategy, toNetworkNodeMessage, toTimelineCommand } from '../network-messages.js';
+import { readStrategy, toNetworkNodeMessage } from '../network-messages.js';
 import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
+import { toTimelineCommand } from '../timeline-command.js';
 
 /**
  * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING, MISSING_SCOPE or
