@@ -92,6 +92,7 @@ const VALUES: { readonly [U in keyof ValueTypeByUnit]: readonly ValueTypeByUnit[
     ['n1', 'n2'],
   ],
   ids: [[]],
+  faultKinds: [['partition']],
   memory: ['lost'],
   settings: [{ antiEntropy: 300 }],
   strategy: ['simple'],

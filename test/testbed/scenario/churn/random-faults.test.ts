@@ -65,18 +65,18 @@ describe('drawRandomFaults', () => {
   });
 
   test.each([[['n2']], [['n1', 'n2']]])('every fault hits one of the targets %j', (targets) => {
-    for (const { action } of draw({ targets, until: 3_000 }).flat()) {
-      if (action.do !== 'fault') {
-        expect(targets).toEqual(expect.arrayContaining([...action.nodes]));
-        continue;
-      }
-      checkSelector(action.fault.on, NAMES);
-      const matcher = createMatcher(action.fault.on);
+    const actions = draw({ targets, until: 3_000 }).flatMap((all) => all.map(({ action }) => action));
+    expect(new Set(actions.flatMap((action) => (action.do === 'fault' ? [] : action.nodes)))).toEqual(new Set(targets));
+    for (const { on, fault } of actions.flatMap((action) => (action.do === 'fault' ? [action.fault] : []))) {
+      checkSelector(on, NAMES);
+      const matcher = createMatcher(on);
       for (const [node, name] of NAMES.entries()) matcher?.addNode(node, name);
-      const hitsTarget = (node: number) =>
-        NAMES.some((_, other) => other !== node && (matcher?.matches(node, other) || matcher?.matches(other, node)));
-      expect(targets.some((name) => hitsTarget(NAMES.indexOf(name)))).toBe(true);
-      if (action.fault.fault.kind !== 'linkFailure') expect(matcher?.matches(3, 4)).toBe(false);
+      const links = NAMES.flatMap((a, from) =>
+        NAMES.filter((b, to) => a !== b && (matcher?.matches(from, to) ?? true)).map((b) => [a, b]),
+      );
+      const hits = links.filter((ends) => ends.some((name) => targets.includes(name)));
+      // Only a partition can also affect the links between other nodes.
+      expect(hits.length).toBeGreaterThanOrEqual(fault.kind === 'linkFailure' ? 1 : Math.max(1, links.length));
     }
   });
 
