@@ -63,8 +63,13 @@ type invocationKey struct{}
 // findInvocation returns the handler that is making a call, or nil. The context alone is not enough, because handlers
 // often capture the context of their test, and their waits must not stop the other applications.
 func findInvocation(ctx context.Context) *invocation {
-	if invocationCount.Load() == 0 {
-		return nil // Avoids the stack trace that goroutineID needs.
+	// The first two cases avoid the stack trace that goroutineID needs, which costs more than the rest of a send.
+	count := invocationCount.Load()
+	if count == 0 {
+		return nil
+	}
+	if only, _ := ctx.Value(invocationKey{}).(*invocation); count == 1 && only != nil && !isDone(only.done) {
+		return only
 	}
 	own, _ := invocations.Load(goroutineID())
 	handler, _ := cmp.Or(own, ctx.Value(invocationKey{})).(*invocation)
