@@ -7,10 +7,10 @@ import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { escapeMarkup } from '../../report/format.js';
 import { stateAfter } from './message-fates.js';
-import type { Message } from './message-index.js';
+import type { SentMessage } from './message-index.js';
 import type { Send } from './message-sample.js';
 import { escapeControls, formatPreview, shorten } from './preview.js';
-import type { Delivery, Note, TraceEvent } from './trace.js';
+import type { Note, TracedDelivery, TraceEvent } from './trace.js';
 import { describeEvent, formatMessageNumber, type TraceView } from './trace-text.js';
 
 const MAX_COLUMNS = 12;
@@ -77,7 +77,7 @@ class Diagram {
     arrows: [] as string[],
     labels: [] as string[],
   };
-  private readonly sends = new Map<Message, { readonly from: Column; readonly y: number }>();
+  private readonly sends = new Map<SentMessage, { readonly from: Column; readonly y: number }>();
   /** The active faults, by their description. */
   private readonly faults = new Map<string, Period & { readonly lane: number }>();
   /** The entries of the legend that the diagram needs. */
@@ -176,7 +176,7 @@ class Diagram {
     from.labelY += 8; // The stub needs room below the label.
   }
 
-  private drawDelivery(delivery: Delivery, to: Column): void {
+  private drawDelivery(delivery: TracedDelivery, to: Column): void {
     const { message, at, repeat } = delivery;
     const send = this.sends.get(message);
     if (send?.from === to) return;

@@ -1,7 +1,7 @@
 // Determines which messages of a trace have not been delivered, and why.
 
 import type { HostedNetwork } from '../hosted-network.js';
-import type { Message } from './message-index.js';
+import type { SentMessage } from './message-index.js';
 import { byTime, NODE_CHANGES, UNEXPECTED_EXIT } from './trace.js';
 
 /** Minimum latency of a delivery that the report calls late. */
@@ -34,7 +34,7 @@ export class MessageFates {
   }
 
   /** Returns the time at which a packet of a private message first reached its running destination, if known. */
-  findArrival({ transit, destination, sentAt }: Message): number | undefined {
+  findArrival({ transit, destination, sentAt }: SentMessage): number | undefined {
     const { now } = this.hosted.engine.time;
     const times = (transit?.arrivals ?? [])
       .filter((each) => each.node === destination && each.at <= now && !this.wasDown(each, sentAt))
@@ -43,7 +43,7 @@ export class MessageFates {
   }
 
   /** Returns undefined for a broadcast, and for a private message that was delivered or whose fate is unknown. */
-  findLoss(message: Message): Loss | undefined {
+  findLoss(message: SentMessage): Loss | undefined {
     const { kind, origin, destination, receivers, failure, transit, sentAt } = message;
     if (kind === 'broadcast' || receivers.length > 0) return undefined;
     const { engine, trace } = this.hosted;
@@ -80,7 +80,7 @@ export class MessageFates {
 }
 
 /** Returns the nodes that are missing a broadcast or received it late, and the time of the last late arrival. */
-export function findDeliveryProblems({ engine, network: { recorder } }: HostedNetwork, { sentAt, rumor }: Message) {
+export function findDeliveryProblems({ engine, network: { recorder } }: HostedNetwork, { sentAt, rumor }: SentMessage) {
   const problems = { missing: [] as string[], late: [] as string[], lastArrival: 0 };
   const record = rumor && recorder.deliveryTable.find(rumor.origin, rumor.id);
   if (record === undefined) return problems;

@@ -18,7 +18,7 @@ const MAX_ARRIVALS = 32;
 const EPSILON_MS = 0.002;
 
 /** A message of an application or a test. Nodes are identified by name, and times are in milliseconds. */
-export class Message {
+export class SentMessage {
   /** The number that links the send to its deliveries, or 0 if the trace has not seen the send. */
   number = 0;
   sentAt = 0;
@@ -63,12 +63,12 @@ interface Acceptance {
 }
 
 /** The recent messages of a network. */
-export class MessageIndex {
-  private current = new Map<string, Message[]>();
-  private previous = new Map<string, Message[]>();
+export class SentMessageIndex {
+  private current = new Map<string, SentMessage[]>();
+  private previous = new Map<string, SentMessage[]>();
   private size = 0;
 
-  add(message: Message): void {
+  add(message: SentMessage): void {
     const { rumor, origin, destination, payload } = message;
     const key = rumor ? `${rumor.id} ${rumor.origin}` : toKey(origin, destination, payload.hash);
     const identical = this.get(key);
@@ -80,7 +80,7 @@ export class MessageIndex {
     [this.previous, this.current, this.size] = [this.current, new Map(), 0];
   }
 
-  findRumor(origin: string, id: number, hash: number): Message | undefined {
+  findRumor(origin: string, id: number, hash: number): SentMessage | undefined {
     return this.get(`${id} ${origin}`).findLast(({ payload }) => payload.hash === hash);
   }
 
@@ -89,7 +89,7 @@ export class MessageIndex {
   }
 
   /** Returns the private messages with these ends and this payload, oldest first. */
-  listIdentical(origin: string, destination: string, hash: number): Message[] {
+  listIdentical(origin: string, destination: string, hash: number): SentMessage[] {
     return this.get(toKey(origin, destination, hash));
   }
 
@@ -97,7 +97,7 @@ export class MessageIndex {
   onPacket(at: number, from: string, to: string, delay: number, packet: PrivateMessage): void {
     const { origin, destination, id } = packet;
     const identical = this.listIdentical(origin, destination, hashPayload(packet.data ?? packet.text));
-    const isWaiting = ({ transit, failure, kind, sentAt }: Message): boolean =>
+    const isWaiting = ({ transit, failure, kind, sentAt }: SentMessage): boolean =>
       from === origin
         ? transit === undefined && failure === undefined && (kind === 'private' || sentAt === at)
         : transit?.arrivals.some((each) => each.node === from && Math.abs(each.at - at) < EPSILON_MS) === true;
@@ -111,18 +111,18 @@ export class MessageIndex {
     else if (transit.arrivals.push({ node: to, at: at + delay }) > MAX_ARRIVALS) transit.arrivals.shift();
   }
 
-  private get(key: string): Message[] {
+  private get(key: string): SentMessage[] {
     return this.current.get(key) ?? this.previous.get(key) ?? [];
   }
 }
 
 /** Chooses the message that a node has accepted among identical messages, which are sorted by age. */
-export function chooseAccepted(identical: readonly Message[], acceptance: Acceptance): Message | undefined {
+export function chooseAccepted(identical: readonly SentMessage[], acceptance: Acceptance): SentMessage | undefined {
   if (identical.length <= 1) return identical[0];
   const { at, startedAt } = acceptance;
   const arrivedSince =
     (start: number) =>
-    ({ transit, destination }: Message): boolean =>
+    ({ transit, destination }: SentMessage): boolean =>
       transit?.arrivals.some((each) => each.node === destination && each.at >= start && each.at < at + EPSILON_MS) ===
       true;
   const isPunctual = arrivedSince(at - EPSILON_MS);
@@ -145,7 +145,7 @@ export function chooseAccepted(identical: readonly Message[], acceptance: Accept
 }
 
 /** Reports whether a node has read a delivered message from its log again. A disk stores whole milliseconds. */
-export function isSameLogEntry({ logEntry }: Message, { offset, at }: Acceptance): boolean {
+export function isSameLogEntry({ logEntry }: SentMessage, { offset, at }: Acceptance): boolean {
   return logEntry?.offset === offset && Math.abs(logEntry.at - at) < 2;
 }
 

@@ -4,7 +4,7 @@
 // Similar messages form a run until their situation changes or the publisher interrupts them. The ends of a run are
 // informative, whereas the messages between them are only counted.
 
-import type { Message } from './message-index.js';
+import type { SentMessage } from './message-index.js';
 
 /** The event of sending a message. */
 export interface Send {
@@ -14,7 +14,7 @@ export interface Send {
   /** Position among all recorded events, which orders events that have the same time. */
   readonly sequence: number;
   readonly node: string;
-  readonly message: Message;
+  readonly message: SentMessage;
   /** Number of similar messages that were omitted since the previous similar message in the sample. */
   readonly omitted: number;
   /** Number of faults, heals and node changes before the message. */

@@ -13,7 +13,7 @@ import { DEFAULT_JITTER } from '../network-messages.js';
 import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
 import { renderDiagram } from './diagram.js';
 import { findDeliveryProblems, LATE_MS, MessageFates } from './message-fates.js';
-import type { Message } from './message-index.js';
+import type { SentMessage } from './message-index.js';
 import { type Send, sampleMessages } from './message-sample.js';
 import { escapeControls, formatPreview, shorten } from './preview.js';
 import { describeDivergence } from './run-digest.js';
@@ -214,7 +214,7 @@ function describeMessage(hosted: HostedNetwork, { at, node, message, omitted }: 
   return `${node} sends ${describeChannel(message)}${payload}${notes.length === 0 ? '' : `  (${notes.join('; ')})`}`;
 }
 
-function describeChannel({ kind, topic, destination }: Message): string {
+function describeChannel({ kind, topic, destination }: SentMessage): string {
   if (kind === 'broadcast') return topic && `[${topic}] `;
   return `${kind === 'private' ? 'privately' : kind} to ${destination}: `;
 }

@@ -5,16 +5,16 @@ import { formatSeconds } from '../../checker/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { findDeliveryProblems, type Loss, MessageFates } from './message-fates.js';
-import type { Message } from './message-index.js';
+import type { SentMessage } from './message-index.js';
 import { escapeControls, formatPreview, shorten } from './preview.js';
 import {
   byTime,
   type Change,
   type ChangeBuffer,
-  type Delivery,
   describeActiveFault,
   type Note,
   type Trace,
+  type TracedDelivery,
   type TraceEvent,
 } from './trace.js';
 
@@ -37,7 +37,7 @@ export interface TraceView {
   readonly completeness: string;
   readonly end: { readonly at: number; readonly text: string };
   /** The sends that have not been delivered, with the nodes that lack them. */
-  readonly losses: ReadonlyMap<Message, Loss & { readonly nodes: readonly string[] }>;
+  readonly losses: ReadonlyMap<SentMessage, Loss & { readonly nodes: readonly string[] }>;
 }
 
 /** Renders as many of the latest events as fit in a response. */
@@ -116,10 +116,15 @@ function listNotes(trace: Trace): { noun: string; total: number; events: Note[] 
 }
 
 /** Returns the arrivals of a message at the nodes that run no application, and therefore have no deliveries. */
-function listArrivals(hosted: HostedNetwork, fates: MessageFates, message: Message, sendSequence: number): Delivery[] {
+function listArrivals(
+  hosted: HostedNetwork,
+  fates: MessageFates,
+  message: SentMessage,
+  sendSequence: number,
+): TracedDelivery[] {
   const { engine, trace, network } = hosted;
   const { rumor, origin, destination, sentAt } = message;
-  const arrive = (node: string, at: number | undefined): Delivery[] => {
+  const arrive = (node: string, at: number | undefined): TracedDelivery[] => {
     if (at === undefined || trace.applicationNodes.has(node)) return [];
     // Nodes receive their packets before anything else happens at the same time.
     return [{ kind: 'arrive', at: Math.max(at, sentAt), sequence: at > sentAt ? -1 : sendSequence, node, message }];
@@ -132,8 +137,8 @@ function listArrivals(hosted: HostedNetwork, fates: MessageFates, message: Messa
   );
 }
 
-function findLosses(hosted: HostedNetwork, fates: MessageFates, messages: readonly Message[]): TraceView['losses'] {
-  const losses = new Map<Message, Loss & { nodes: string[] }>();
+function findLosses(hosted: HostedNetwork, fates: MessageFates, messages: readonly SentMessage[]): TraceView['losses'] {
+  const losses = new Map<SentMessage, Loss & { nodes: string[] }>();
   const firstExamined = messages.length - MAX_EXAMINED_PAIRS / hosted.engine.names.length;
   for (const [index, message] of messages.entries()) {
     const loss = fates.findLoss(message);
@@ -159,7 +164,7 @@ function countTimeDigits({ events }: TraceView): number {
   return events.every(({ at }) => Number.isInteger(at)) ? 3 : 6;
 }
 
-export function formatMessageNumber({ number }: Message): string {
+export function formatMessageNumber({ number }: SentMessage): string {
   return `#${number || '?'}`;
 }
 

@@ -16,7 +16,7 @@ import { describeLinkFault, isPartition } from '../../recording/run-history.js';
 import type { ActiveFault, ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeLinks } from '../../scenario/faults/link-selector.js';
 import { isSelfOrganizing } from '../../scenario/membership.js';
-import { chooseAccepted, isSameLogEntry, Message, MessageIndex } from './message-index.js';
+import { chooseAccepted, isSameLogEntry, SentMessage, SentMessageIndex } from './message-index.js';
 import { type Send, sampleMessages } from './message-sample.js';
 import { createPreview, hashPayload, type Payload, shorten } from './preview.js';
 import { RunDigest } from './run-digest.js';
@@ -53,10 +53,10 @@ export interface Stamp {
 }
 
 /** The start of an application's handler for a message, or the arrival at a node that runs no application. */
-export interface Delivery extends Stamp {
+export interface TracedDelivery extends Stamp {
   readonly kind: 'deliver' | 'arrive';
   readonly node: string;
-  readonly message: Message;
+  readonly message: SentMessage;
   /** Set if an application on this node has received the message before. */
   readonly repeat?: 'duplicate' | 'replay' | undefined;
 }
@@ -69,7 +69,7 @@ export interface Note extends Stamp {
   readonly text: string;
 }
 
-export type TraceEvent = Send | Delivery | Note;
+export type TraceEvent = Send | TracedDelivery | Note;
 
 /** The same change to several nodes or links, or the same observation by several nodes. */
 export interface Change extends Stamp {
@@ -146,8 +146,8 @@ export class Trace {
   readonly applicationNodes = new Set<string>();
   readonly digest = new RunDigest();
   readonly isNodeName = (word: string): boolean => this.engine.find(word) !== undefined;
-  private readonly index = new MessageIndex();
-  private latestPrivate: Message | undefined;
+  private readonly index = new SentMessageIndex();
+  private latestPrivate: SentMessage | undefined;
   private readonly activeFaults = new Map<string, string>();
   /** Names of the nodes that were added or restarted after the start. */
   private readonly lateNodes = new Set<string>();
@@ -190,15 +190,18 @@ export class Trace {
   }
 
   /** Records a private message before its node sends it. The retry of a request returns the earlier message. */
-  recordPrivateSend(node: number, { destination: name, payload, bestEffort, requestId = '' }: PrivateSend): Message {
+  recordPrivateSend(
+    node: number,
+    { destination: name, payload, bestEffort, requestId = '' }: PrivateSend,
+  ): SentMessage {
     const { engine, index } = this;
     if (this.latestPrivate === undefined && engine.time.isVirtual) engine.observe({ onPacket: this.onPacket });
     const [origin, preview] = [this.nameOf(node), createPreview(payload)];
     const destination = this.isNodeName(name) ? name : shorten(name).normalize();
-    const isRetried = (each: Message) => each.requestId === requestId;
+    const isRetried = (each: SentMessage) => each.requestId === requestId;
     let message = requestId === '' ? undefined : index.listIdentical(origin, destination, preview.hash).find(isRetried);
     if (message === undefined) {
-      message = new Message(bestEffort ? 'best-effort' : 'private', origin, destination, preview);
+      message = new SentMessage(bestEffort ? 'best-effort' : 'private', origin, destination, preview);
       message.requestId = shorten(requestId);
       index.add(message);
       this.addSend(engine.time.now, message);
@@ -283,10 +286,10 @@ export class Trace {
   }
 
   /** Creates the message if it is unknown. A node in another process can report a send after its delivery. */
-  private findRumor(origin: string, id: number, node: string, payload: Payload, hash: number): Message {
+  private findRumor(origin: string, id: number, node: string, payload: Payload, hash: number): SentMessage {
     const known = this.index.findRumor(origin, id, hash);
     if (known !== undefined) return known;
-    const message = new Message('broadcast', node, '', createPreview(payload, hash));
+    const message = new SentMessage('broadcast', node, '', createPreview(payload, hash));
     if (id === 0) return message;
     message.rumor = { origin, id };
     this.index.add(message);
@@ -294,7 +297,7 @@ export class Trace {
   }
 
   /** Returns the message, and the kind of repetition in case the node has received the message before. */
-  private findPrivate(node: number, received: NodeMessage, hash: number): [Message, Delivery['repeat']] {
+  private findPrivate(node: number, received: NodeMessage, hash: number): [SentMessage, TracedDelivery['repeat']] {
     const { origin, offset, acceptTime } = received;
     const [name, kind] = [this.nameOf(node), received.bestEffort ? 'best-effort' : 'private'] as const;
     const at = fromTimestamp(acceptTime) - this.engine.time.toWall(0);
@@ -302,7 +305,7 @@ export class Trace {
     const identical = this.index.listIdentical(origin, name, hash).filter((each) => each.kind === kind);
     const message =
       chooseAccepted(identical, acceptance) ??
-      new Message(kind, origin, name, createPreview(received.data ?? received.text, hash));
+      new SentMessage(kind, origin, name, createPreview(received.data ?? received.text, hash));
     const repeat = isSameLogEntry(message, acceptance) ? 'replay' : 'duplicate';
     if (kind === 'private') message.logEntry ??= { offset, at };
     return [message, repeat];
@@ -313,12 +316,12 @@ export class Trace {
     if (!(packet instanceof Uint8Array) && packet?.kind === 'private')
       return this.index.onPacket(at, this.nameOf(from), this.nameOf(to), delay, packet);
     // The path of an encoded or fragmented message is unknown, but the message has left its origin.
-    const message = this.latestPrivate as Message;
+    const message = this.latestPrivate as SentMessage;
     if (message.sentAt === at && message.origin === this.nameOf(from))
       message.transit ??= { packetId: 0, arrivals: [] };
   };
 
-  private addSend(at: number, message: Message): void {
+  private addSend(at: number, message: SentMessage): void {
     const { origin: node, kind, destination, topic, payload } = message;
     message.number = ++this.totals.sends;
     message.sentAt = at;
