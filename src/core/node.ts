@@ -148,7 +148,9 @@ export class Node {
     const reason =
       validatePacket(packet) ?? this.parts.mode.validate(packet) ?? this.dispatch(packet, from, bytes, run);
     if (typeof reason !== 'string') return;
-    if (isBestEffort(packet)) return this.parts.emit({ kind: 'dropped', reason, from, bytes: 0, message: packet });
+    // An invalid name can be as long as a datagram, so listeners must not retain the packet.
+    if (isBestEffort(packet) && reason !== 'bad-name')
+      return this.parts.emit({ kind: 'dropped', reason, from, bytes: 0, message: packet });
     // The event is emitted without checking `wants`, because the host always counts drops.
     for (let count = run?.length ?? 1; count > 0; count--) this.parts.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }

@@ -24,6 +24,7 @@ import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
 import { BestEffortCounter } from '../best-effort-counter.js';
+import { findAccount } from '../call-budget.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
@@ -152,8 +153,9 @@ const PROGRESS_INTERVAL_MS = { default: 10_000, min: 100 };
 export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = async function* (
   context,
   request,
-  { signal },
+  call,
 ) {
+  const { signal } = call;
   const interval = progressInterval(request);
   const { log } = context;
   const filter = toEntryFilter(request.filter, context.isInCluster);
@@ -165,8 +167,10 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
   const group = context.watchGroups.join(filter);
   const reader = new LogReader(context, start.position, signal);
   const { waiter } = reader;
-  const bestEffort = new BestEffortQueue(context.control, filter, () => {
+  const chargeQueue = (): void => findAccount(call)?.resize('queue', bestEffort.memoryBytes);
+  const bestEffort: BestEffortQueue = new BestEffortQueue(context.control, filter, () => {
     counter.add(1);
+    chargeQueue();
     waiter.wake();
   });
   // The client's own token has a checksum even if the preceding entry is not in memory.
@@ -191,6 +195,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
       }
       const entries = bestEffort.take(reader.position, BEST_EFFORT_BATCH_BYTES);
       if (entries.length > 0) {
+        chargeQueue();
         const resumeToken = currentToken();
         const messages = entries.map((entry) => toMessage(entry, context.wallTime, resumeToken));
         yield { event: { $case: 'batch', value: { messages } }, resumeToken };

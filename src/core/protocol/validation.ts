@@ -52,6 +52,9 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       if (!isValidName(packet.origin)) return 'bad-name';
       return hasValidClusterFields(packet) ? undefined : 'bad-epoch';
     case 'private':
+      if (!isValidName(packet.origin) || !isValidName(packet.destination)) return 'bad-name';
+      // A binary payload excludes text and must not be empty.
+      return packet.data !== undefined && (packet.data.length === 0 || packet.text !== '') ? 'malformed' : undefined;
     case 'dataRequest':
     case 'dataReply':
     case 'searchReply':

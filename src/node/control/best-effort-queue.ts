@@ -11,6 +11,9 @@ import { NO_PEER } from '../../core/protocol/peer.js';
 import { type EntryFilter, matchesFilter, NO_POSITION, type VisibleEntry } from '../log-reader.js';
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
 
+/** Estimated memory of a queued message apart from its payload, in bytes. */
+const ENTRY_OVERHEAD_BYTES = 256;
+
 /** A best-effort message in the form of a log entry. Its position is `NO_POSITION`. */
 type BestEffortEntry = VisibleEntry & { readonly content: Content };
 
@@ -71,6 +74,11 @@ export class BestEffortQueue {
 
   get size(): number {
     return this.queued.length;
+  }
+
+  /** Estimated memory use, in bytes. */
+  get memoryBytes(): number {
+    return this.bytes + this.size * ENTRY_OVERHEAD_BYTES;
   }
 
   /** The log position at which a reader must stop for the oldest message, or undefined if the queue is empty. */
