@@ -21,6 +21,7 @@ import (
 
 const (
 	maxPayloadBytes      = 8192
+	maxLogLineBytes      = 2000
 	maxOutputsPerRequest = 256 // keeps a request with the largest outputs below gRPC's limit of 4 MiB
 )
 
@@ -144,7 +145,7 @@ func (h traceHandler) Handle(ctx context.Context, record slog.Record) error {
 		_, attributes, _ := strings.Cut(line.String(), ` msg=""`)
 		text += strings.TrimSuffix(attributes, "\n")
 	}
-	text = strings.ToValidUTF8(text[:min(len(text), maxPayloadBytes)], "?")
+	text = strings.ToValidUTF8(text[:min(len(text), maxLogLineBytes)], "?")
 	l := h.app.loop
 	l.mutex.Lock()
 	defer l.mutex.Unlock()

@@ -45,11 +45,16 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	t.Helper()
 	run := currentRun(t)
 	var configured *config.Network
-	var takeDigest func()
+	var takeDigest, reportOnce func()
 	testDefaults := config.Option(func(c *config.Network) error {
 		configured = c
 		c.MayShareServer = true
-		c.BeforeClose = func() { takeDigest() }
+		c.BeforeClose = func() {
+			takeDigest()
+			if t.Failed() { // A deferred Close runs before the cleanup.
+				reportOnce()
+			}
+		}
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
 		return run.complete(c.Request)
 	})
@@ -61,9 +66,10 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	}
 	run.addNetwork(network, configured.Request)
 	takeDigest = sync.OnceFunc(run.reserveDigest(network))
+	reportOnce = sync.OnceFunc(func() { report(t, network, configured.ServerOutput) })
 	t.Cleanup(func() {
 		if t.Failed() {
-			report(t, network, configured.ServerOutput)
+			reportOnce()
 		}
 		if err := network.Close(); err != nil {
 			t.Logf("cannot close %v: %v", network, err)

@@ -210,3 +210,17 @@ def test_environment_sets_the_default_seed(pytester: pytest.Pytester, monkeypatc
     monkeypatch.setenv("PEERSTER_DEFAULT_SEED", "777")
     pytester.runpytest_inprocess().stdout.fnmatch_lines(["peerster: *, seed 777"])
     pytester.runpytest_inprocess("--peerster-seed=7").stdout.fnmatch_lines(["peerster: *, seed 7"])
+
+
+def test_a_network_that_a_failure_closes_still_has_a_trace(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(
+        """
+        def test_closing(peerster_network):
+            with peerster_network("line", nodes=2) as network:
+                network["n1"].send("hello")
+                assert False
+        """
+    )
+    result = pytester.runpytest_inprocess()
+    result.stdout.fnmatch_lines(["*n1 sends hello*", "trace: *.txt", "diagram: *.svg"])
+    result.stdout.no_fnmatch_line("*CLIENT_CLOSED*")

@@ -108,9 +108,13 @@ class Factory:
         if len(owner.digests) < MAX_DIGESTS:
             digest = Digest(network)
             owner.digests.append(digest)
-            network._before_close = lambda: digest.update(
-                self._owners.digests(self._owners.item), self._options.digests
-            )
+
+            def before_close(is_raising: bool) -> None:
+                digest.update(self._owners.digests(self._owners.item), self._options.digests)
+                if is_raising:
+                    self._owners.save_report(network)
+
+            network._before_close = before_close
         owner.network_seeds.append(network.seed)
         if not has_own_seed:
             owner.seeds.add(network.seed)

@@ -122,6 +122,14 @@ class Owners:
         trace_directory = cache(partial(directories.mktemp, f"{name}-trace")) if directories else None
         return [section for owner in owners for section in owner.describe(trace_directory)]
 
+    def save_report(self, network: Network) -> None:
+        """Describes a network of the test that an exception is about to close, in case the exception fails the test."""
+        if network in self._test.resources:
+            closing = Owner()
+            closing.add(network)
+            self._test.resources.remove(network)
+            self._test.saved_sections += self.describe([closing])
+
     def _example_owner(self) -> Owner | None:
         hypothesis = sys.modules.get("hypothesis.control")
         if hypothesis is None or not hypothesis.currently_in_test_context():

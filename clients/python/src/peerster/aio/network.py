@@ -10,8 +10,10 @@ from __future__ import annotations
 import copy
 import inspect
 import os
+import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
@@ -95,7 +97,7 @@ class Network:
         self._node_template._owns_channel = False
         self.rpc = self._node_template._network_rpc
         self._release: Callable[[], None] | None = None
-        self._before_close: Callable[[], None] | None = None
+        self._before_close: Callable[[bool], None] | None = None
         self._closed = False
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
@@ -233,7 +235,7 @@ class Network:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
         before_close, self._before_close = self._before_close, None
         if before_close is not None:
-            await run_blocking(before_close)
+            await run_blocking(partial(before_close, sys.exc_info()[1] is not None))
         self._closed = True
         await close_channel(self._channel)
         if self._release is not None:
