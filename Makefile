@@ -120,7 +120,7 @@ format-typescript:
 format-python: venv
 	@$(VENV)/bin/ruff check --quiet --fix-only && $(VENV)/bin/ruff format
 format-go:
-	@gofmt -w bench clients examples test
+	@gofmt -w bench clients examples studies test
 
 .PHONY: generate-typescript generate-python generate-go
 generate-python: venv

@@ -12,7 +12,12 @@ updates:
       - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
   - package-ecosystem: gomod
     directories:
-      [/clients/go, /examples/counter/go, /examples/grader, /bench/jetstream, /scripts/docs/clients/gomarkdoc]
+      - /clients/go
+      - /examples/counter/go
+      - /examples/grader
+      - /bench/jetstream
+      - /scripts/docs/clients/gomarkdoc
+      - /studies/seed-search/raftkv
     schedule: { interval: monthly }
     groups:
       gomod: { patterns: ["*"] }

@@ -220,6 +220,13 @@ figure-congestion:
 	$(call reject-args)
 	@node studies/measure.mjs studies/congestion/main.ts
 
+## Searches for planted bugs in Raft and Paxos, and updates docs/studies/seed-search.md.
+## Duration: 20 minutes
+## Requires: Linux, Go and Python
+figure-seed-search: venv
+	$(call reject-args)
+	@$(VENV)/bin/python studies/seed-search/main.py
+
 ## Compares failure detection, idle traffic and memory use with Serf, and updates docs/studies/serf.md.
 ## Duration: 10 minutes
 ## Requires: Linux with user namespaces, iproute2, Serf

@@ -37,7 +37,10 @@ const SECTIONS = {
     `api cli settings network-file grading-file python-client go-client typescript-client
     protocol stdio-protocol vectors units glossary`,
   ),
-  Studies: inDirectory('studies', 'benchmarks congestion serf engine-agreement theory dissemination protocols'),
+  Studies: inDirectory(
+    'studies',
+    'benchmarks congestion seed-search serf engine-agreement theory dissemination protocols',
+  ),
   Development: inDirectory('development', 'extend long-running-checks writing release'),
   // The decision records follow the order of their index page.
   Design: ['design/README.md', ...linksIn('design/README.md').map((name) => `design/${name}`)],

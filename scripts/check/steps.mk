@@ -68,8 +68,9 @@ check-python-types: venv
 
 # `go vet` omits bench/jetstream, which requires a newer Go than the clients do.
 check-go-style:
-	! gofmt -l bench clients examples test 2>&1 | sed 's/^/gofmt: /' | grep .
-	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node; \
+	! gofmt -l bench clients examples studies test 2>&1 | sed 's/^/gofmt: /' | grep .
+	for module in clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node test/fixtures/go-node \
+		studies/seed-search/raftkv; \
 		do go vet -C $$module ./... || exit; done
 
 check-go-platforms:
