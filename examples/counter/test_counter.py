@@ -1,11 +1,9 @@
-import random
-
 import peerster
 from counter import Counter
 
 
 def test_healthy_network(peerster_network):
-    network = peerster_network(nodes=3, join="n1", seed=1)
+    network = peerster_network(nodes=3, join="n1", seed=2)
     network.await_converged()
     with peerster.EventLoop(network) as loop:
         counters = loop.start(Counter)
@@ -15,12 +13,9 @@ def test_healthy_network(peerster_network):
 def test_partition(peerster_network):
     network = peerster_network(nodes=3, join="n1")
     network.await_converged()
-    schedule = random.Random(network.seed)
-    isolated, start = schedule.choice(["n1", "n2", "n3"]), schedule.uniform(0, 5)
     with peerster.EventLoop(network) as loop:
         counters = loop.start(Counter)
-        loop.call_later(start, lambda: network.partition([isolated]))
-        loop.call_later(start + 1, network.heal)
+        network.inject_random_faults(5, kinds="partition")
         loop.run_until(lambda: [counter.value for counter in counters.values()] == [9, 9, 9], timeout=30)
 
 

@@ -59,6 +59,18 @@ def test_the_printed_command_replays_the_bug_and_passes_after_the_fix(project: p
     project.runpytest_inprocess(*shlex.split(command)[1:], "test_counter.py::test_restart").assert_outcomes(passed=2)
 
 
+def test_the_readme_example_finds_its_bug_and_draws_the_diagram_that_the_readme_shows(project: pytest.Pytester) -> None:
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    [example] = re.findall(r"-->\n```python\n(.*?)^```", readme, re.M | re.S)
+    project.makepyfile(test_register=example)
+    project.runpytest_inprocess("test_register.py", "-x", "--peerster-runs=50").stdout.fnmatch_lines(["*assert 2 == 1"])
+
+    result = project.runpytest_inprocess("test_register.py", "--peerster-seed=16")
+    [drawn] = [line.removeprefix("diagram: ") for line in result.outlines if line.startswith("diagram: ")]
+    shown = ROOT / "docs/media/lamport.svg"
+    assert Path(drawn).read_bytes() == shown.read_bytes(), f"check the README's text, and copy {drawn} to {shown}"
+
+
 def test_a_healthy_network_hides_the_bug(project: pytest.Pytester) -> None:
     project.makepyfile(counter=BUGGY)
     project.runpytest_inprocess("-k", "healthy").assert_outcomes(passed=1)

@@ -3,8 +3,6 @@ package counter
 import (
 	"context"
 	"flag"
-	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -49,13 +47,7 @@ func TestPartitionAndRestart(t *testing.T) {
 		}
 	}
 
-	// The seed also determines the faults: one node is isolated for two seconds.
-	schedule := rand.New(rand.NewPCG(network.Seed(), 0))
-	isolated := fmt.Sprint("n", 1+schedule.IntN(3))
-	loop.CallLater(time.Duration(schedule.Int64N(int64(5*time.Second))), func(ctx context.Context) error {
-		_, err := network.AddFaults(ctx, peerster.WithDuration(2*time.Second, peerster.Partition([]string{isolated})))
-		return err
-	})
+	check(t, network.InjectRandomFaults(ctx, 5*time.Second, peerster.WithFaultKinds(peerster.FaultPartition)))
 	awaitValue(9)
 
 	// The restarted node has lost its state, and increments three more times.
