@@ -35,6 +35,7 @@ test('ListMessages returns every field of a message', async () => {
   control.accept('cid', 'plain', { host: '10.0.0.1', port: 80 }, 'simple');
   const { messages, nextPageToken, resumeToken } = await client.listMessages({});
   expect(messages[0]).toEqual({
+    bestEffort: false,
     kind: MessageKind.MESSAGE_KIND_RUMOR,
     origin: 'bob',
     id: 1,

@@ -157,7 +157,7 @@ test('every open call fails with UNAVAILABLE when the node closes', async () => 
   const watches = [stepReader(client.watchRumors({})), stepReader(client.watchEvents({}))];
   for (const watch of watches) await watch.next();
   const call = client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] });
-  await expect.poll(() => control.listeners).toBe(2);
+  await expect.poll(() => control.listeners).toBe(3);
   control.close();
   const ends = [...watches.map((watch) => watch.next()), call];
   for (const end of await Promise.all(ends.map(callError)))

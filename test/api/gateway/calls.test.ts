@@ -94,7 +94,7 @@ test('a JSON stream has one line per response and reports an error in its last l
   const { control, web } = await startWebServer();
   control.accept('bob', 'first\nline');
   const all = call(web.url, 'WatchRumors', { fromBeginning: true });
-  await expect.poll(() => control.listeners).toBe(1);
+  await expect.poll(() => control.listeners).toBe(2);
   control.close();
   const { headers, text } = await all;
   const lines = text

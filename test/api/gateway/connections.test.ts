@@ -57,7 +57,7 @@ test.each(['WatchRumors', 'AwaitRumors'])(
     const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
     const request = method === 'AwaitRumors' ? { versionVector: [{ origin: 'bob', lastId: 1 }] } : {};
     const open = call(web.url, method, request);
-    await expect.poll(() => control.listeners).toBe(1);
+    await expect.poll(() => control.listeners).toBe(method === 'AwaitRumors' ? 1 : 2);
     const ends = [silent, idle].map((socket) => once(socket.resume(), 'close'));
     control.close();
     await Promise.all([server.close(), web.close()]);
