@@ -221,7 +221,7 @@ figure-congestion:
 	@node studies/measure.mjs studies/congestion/main.ts
 
 ## Searches for planted bugs in Raft and Paxos, and updates docs/studies/seed-search.md.
-## Duration: 20 minutes
+## Duration: 30 minutes
 ## Requires: Linux, Go and Python
 figure-seed-search: venv
 	$(call reject-args)

@@ -34,6 +34,7 @@ class Search(NamedTuple):
 
 
 RAFT_BUGS = ["no-dedup", "early-reply", "hardstate", "stale-read", "vote"]
+PAXOS_BUGS = ["volatile-accepted", "stale-reply", "first-accepted", "volatile-promise"]
 TABLES = [
     [
         Search("TestKV", "none", max_seeds=500, first_seeds=[1]),
@@ -44,7 +45,7 @@ TABLES = [
     ],
     [
         Search("paxos", "none", max_seeds=100, first_seeds=[1]),
-        *(Search("paxos", bug) for bug in ["counts-duplicates", "stale-reply", "volatile-promise", "first-accepted"]),
+        *(Search("paxos", bug, max_seeds=50, first_seeds=[1]) for bug in PAXOS_BUGS),
     ],
     [Search("TestQueue", bug, max_seeds=5000, first_seeds=[1]) for bug in RAFT_BUGS],
 ]

@@ -3,7 +3,7 @@
 Every node is an acceptor, and proposes its own name for the first slot whose value it has not learned. The ``bug``
 argument plants one of these mistakes:
 
-- ``counts-duplicates``: The proposer counts replies instead of distinct acceptors.
+- ``volatile-accepted``: The acceptor forgets its accepted values when it restarts.
 - ``stale-reply``: The proposer accepts replies to its earlier ballots.
 - ``volatile-promise``: The acceptor forgets its promises when it restarts.
 - ``first-accepted``: The proposer adopts the first accepted value that it receives instead of the highest one.
@@ -23,7 +23,7 @@ class Replica:
     def __init__(self, app: peerster.Application, disk: dict, on_chosen, bug: str) -> None:
         self.app, self.disk, self.on_chosen, self.bug = app, disk, on_chosen, bug
         self.promised = {} if bug == "volatile-promise" else disk.setdefault("promised", {})
-        self.accepted = disk.setdefault("accepted", {})
+        self.accepted = {} if bug == "volatile-accepted" else disk.setdefault("accepted", {})
         self.awaited = None
         app.on_message(self.receive)
         app.call_later(app.random.uniform(0, 0.3), self.propose)
@@ -66,7 +66,7 @@ class Replica:
         self.send(proposer, kind=reply, slot=slot, ballot=ballot, value=self.accepted.get(slot))
 
     def count(self, acceptor: str, accepted: list | None) -> None:
-        if self.bug == "counts-duplicates" or all(acceptor != earlier for earlier, _ in self.replies):
+        if all(acceptor != earlier for earlier, _ in self.replies):
             self.replies.append((acceptor, accepted))
         if len(self.replies) < QUORUM:
             return
