@@ -51,7 +51,11 @@ describe('node process', () => {
       const events = connection.node.watchEvents({})[Symbol.asyncIterator]();
       await events.next();
       expect(await node.stop(signal)).toBe(0);
-      await expect(events.next()).rejects.toThrow('UNAVAILABLE');
+      // A node of another test may still send to this port, which causes events before the end of the stream.
+      const readToEnd = async (): Promise<void> => {
+        while (!(await events.next()).done);
+      };
+      await expect(readToEnd()).rejects.toThrow('UNAVAILABLE');
       connection.close();
       expect((await watch.text()).trimEnd().split('\n').at(-1)).toContain('"reason":"CLOSED"');
       expect(node.errorLines).toEqual([expect.stringContaining('node started')]);
