@@ -119,7 +119,7 @@ function formatPair(results: Results, id: string): string[] {
     if (row === undefined || other === undefined) return 'not measured';
     if (SYSTEM_NAMES[index] === 'peerster' && UNREPLICATED_ROWS.test(id)) return formatRange(row);
     const isBetter = isHigherBetter ? row.min > other.max : row.max < other.min;
-    // A single sample has no range that could separate a difference from noise.
+    // Declare no winner between two single samples, because their difference may be noise.
     return isBetter && (row.min < row.max || other.min < other.max) && !INCOMPARABLE_ROWS.test(id)
       ? `**${formatRange(row)}**`
       : formatRange(row);

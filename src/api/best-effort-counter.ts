@@ -31,7 +31,7 @@ export class BestEffortCounter {
     return counter;
   }
 
-  /** Returns whether a poll names a watch that is not open. */
+  /** Returns whether the request has a `watch_id` that belongs to no open WatchRumors stream. */
   static hasEnded({ watchId }: ListMessagesRequest): boolean {
     return watchId !== '' && !counters.has(watchId);
   }

@@ -25,7 +25,7 @@ const TIME_X = 68;
 const ROW_HEIGHT = 15;
 /** The distance after which the names of nodes and faults are repeated. */
 const REPEAT_DISTANCE = 640;
-/** Number of overlapping faults that have a bar of their own in the margin. */
+/** Number of lanes in the margin, each of which shows one active fault as a bar. */
 const FAULT_LANES = 3;
 /** Minimum duration of a wait that gets a label, in milliseconds. */
 const LONG_WAIT_MS = 50;

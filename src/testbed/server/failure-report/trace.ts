@@ -71,7 +71,7 @@ export interface Note extends Stamp {
 
 export type TraceEvent = Send | TracedDelivery | Note;
 
-/** The same change to several nodes or links, or the same observation by several nodes. */
+/** A group of identical events, for example several nodes crashing or several nodes detecting one failure. */
 export interface Change extends Stamp {
   /** Time of the last occurrence. */
   until: number;
@@ -189,7 +189,7 @@ export class Trace {
     return { at, sequence: this.sequence++ };
   }
 
-  /** Records a private message before its node sends it. The retry of a request returns the earlier message. */
+  /** Records a private message before it is sent. If the request ID is a retry, returns the existing record. */
   recordPrivateSend(
     node: number,
     { destination: name, payload, bestEffort, requestId = '' }: PrivateSend,

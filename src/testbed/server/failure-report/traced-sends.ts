@@ -11,7 +11,7 @@ import type { Trace } from './trace.js';
 
 type Route = Pick<NodeRoute, 'call'>;
 
-/** Maximum length of the payload of a failed broadcast, and of an error message. */
+/** Maximum number of characters that the trace keeps of an error message or of a failed broadcast's payload. */
 const MAX_LENGTH = 130;
 
 /** Wraps the route to a node so that its sends appear in the trace. */
