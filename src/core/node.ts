@@ -1,9 +1,9 @@
 // The gossip node: a deterministic state machine that composes the protocols and dispatches packets to them.
 //
-//   `Broadcast`        rumors, acknowledgments, anti-entropy and catching up (node/broadcast.ts)
+//   `Broadcast`        rumors, acknowledgments, anti-entropy and catching up (broadcast/broadcast.ts)
 //   `Membership`       links between members and failure detection (membership/membership.ts)
-//   `UnicastServices`  private messages, file sharing and search (node/unicast-services.ts)
-//   `Drain`            the handover of messages before a graceful stop (node/drain.ts)
+//   `UnicastServices`  private messages, file sharing and search (unicast-services.ts)
+//   `Drain`            the handover of messages before a graceful stop (broadcast/drain.ts)
 //   `SimpleMode`       flooding without IDs, which replaces `Broadcast` if it is enabled
 //   `Mode`             the rules that differ inside and outside a cluster (mode.ts)
 //
@@ -11,23 +11,21 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 
+import { Broadcast } from './broadcast/broadcast.js';
+import { Drain, type DrainReport } from './broadcast/drain.js';
+import { challengeIfUnvalidated } from './broadcast/status-responder.js';
 import { acceptNumbered, acceptRecords, isRecordReport } from './delivery/link/packet-sequence.js';
 import type { ProgressTracker } from './delivery/progress-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileSharing } from './files/files.js';
+import type { CatchUpProgress } from './history/catch-up.js';
+import { StartupCheck, type StartupWait } from './history/startup-check.js';
 import { Membership, type MembershipOptions } from './membership/membership.js';
 import type { PublishedRequest } from './mode.js';
 import { ClusterMode } from './modes/cluster-mode.js';
 import { CourseMode } from './modes/course-mode.js';
-import { Broadcast } from './node/broadcast.js';
-import type { CatchUpProgress } from './node/catch-up.js';
-import { Drain, type DrainReport } from './node/drain.js';
-import { type NodeOptions, NodeRuntime } from './node/runtime.js';
-import { StartupCheck, type StartupWait } from './node/startup-check.js';
-import { challengeIfUnvalidated } from './node/status-responder.js';
-import { UnicastServices } from './node/unicast-services.js';
 import type { Peers } from './peers/peers.js';
 import { type PeerInfo } from './peers/peers.js';
 import { type Content, createContent } from './protocol/content.js';
@@ -55,11 +53,13 @@ import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import type { MessageLog } from './rumors/log.js';
 import type { RumorStore } from './rumors/rumor-store.js';
+import { type NodeOptions, NodeRuntime } from './runtime/runtime.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
 import type { RoutingTable } from './unicast/routing-table.js';
+import { UnicastServices } from './unicast-services.js';
 
-export type { NodeOptions } from './node/runtime.js';
 export type { PeerInfo } from './peers/peers.js';
+export type { NodeOptions } from './runtime/runtime.js';
 
 /**
  * A gossip node without I/O. The host drives it with packets, commands and the current time.

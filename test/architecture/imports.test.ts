@@ -44,8 +44,8 @@ const CORE_LAYERS: Layers = [
   ['rumors/'],
   ['peers/', 'mode.ts'],
   ['delivery/', 'membership/'],
-  ['dissemination/', 'unicast/', 'files/', 'search/'],
-  ['node/', 'modes/'],
+  ['dissemination/', 'unicast/', 'files/', 'search/', 'history/'],
+  ['broadcast/', 'runtime/', 'modes/', 'unicast-services.ts'],
   ['node.ts'],
 ];
 

@@ -1,7 +1,6 @@
 // Tests a node with a persistent log: write-ahead ordering, full disks and the state after a restart.
 
 import { describe, expect, test } from 'vitest';
-import { DurabilityGate } from '../../src/core/node/durability-gate.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   fingerprintPacket,
@@ -17,6 +16,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, MessageLog } from '../../src/core/rumors/log.js';
 import type { LogEntry } from '../../src/core/rumors/log-entry.js';
+import { DurabilityGate } from '../../src/core/runtime/durability-gate.js';
 import { entryAt, textOf } from '../support/messages.js';
 import { FakeDurableLog, privateEntry, rumorEntry } from './fake-durable-log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';

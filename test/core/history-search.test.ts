@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import type { NodeComponents } from '../../src/core/delivery/components.js';
+import { HistorySearch } from '../../src/core/history/history-search.js';
 import type { Overlay } from '../../src/core/membership/overlay.js';
-import { HistorySearch } from '../../src/core/node/history-search.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { peer, peers } from './node-harness.js';
 

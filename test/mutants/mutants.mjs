@@ -168,7 +168,7 @@ export const MUTANTS = [
   // The delivery guarantees of a cluster. Each name starts with the property of the swarm simulation that fails.
   {
     name: 'delivery-stop-hands-over-nothing',
-    file: 'src/core/node/drain.ts',
+    file: 'src/core/broadcast/drain.ts',
     find: 'rumors.origins.map((origin) => [origin, origin.nextId])',
     replace: '[]',
     testFile: 'test/simulation/swarm.test.ts',
@@ -182,7 +182,7 @@ export const MUTANTS = [
   },
   {
     name: 'needless-gap-members-are-not-asked',
-    file: 'src/core/node/history.ts',
+    file: 'src/core/history/history.ts',
     find: 'if (membership === undefined) return true;',
     replace: 'return true;',
     testFile: 'test/simulation/swarm.test.ts',

@@ -1,8 +1,8 @@
 // Tests the handover of messages before a graceful stop, in virtual time.
 
 import { describe, expect, test } from 'vitest';
+import type { DrainReport } from '../../src/core/broadcast/drain.js';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import type { DrainReport } from '../../src/core/node/drain.js';
 import { status } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';

@@ -8,8 +8,8 @@ import type { NodeMetricsServer } from '../../api/metrics/serve-node-metrics.js'
 import { type ServeNodeOptions, serveNode } from '../../api/serve-node.js';
 import { checkBindHost, describeBindError } from '../../api/server/bind.js';
 import type { ListeningServer } from '../../api/server/listen.js';
+import type { DrainReport } from '../../core/broadcast/drain.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import type { DrainReport } from '../../core/node/drain.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { checkDrainReport } from '../../node/control/drain-report.js';

@@ -138,7 +138,7 @@ export interface HistoryRange {
   readonly wantedId?: number;
 }
 
-/** A request or reply about the rumors that a node still has. See node/history.ts. */
+/** A request or reply about the rumors that a node still has. See history/README.md. */
 export interface HistoryMessage {
   /**
    * An `offer` answers a `query` or a Status, and a `start` answers a `fetch`. A `list` asks for the version vector

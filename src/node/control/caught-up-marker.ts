@@ -1,4 +1,4 @@
-import type { CatchUpProgress } from '../../core/node/catch-up.js';
+import type { CatchUpProgress } from '../../core/history/catch-up.js';
 import type { ReadonlyNodeControl } from './node-control.js';
 
 /** Decides when one reader of a node's log has caught up. See `CaughtUp` in node.proto. */

@@ -1,6 +1,6 @@
 // The wording of the outcome of a graceful stop, which the log, the API and the library share.
 
-import type { DrainReport } from '../../core/node/drain.js';
+import type { DrainReport } from '../../core/broadcast/drain.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 
 /** Describes the messages that a graceful stop has not handed over. */

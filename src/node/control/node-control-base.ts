@@ -1,6 +1,6 @@
 // The listeners, waits, joining and shutdown that the UDP node and the emulator's nodes have in common.
 
-import type { DrainReport } from '../../core/node/drain.js';
+import type { DrainReport } from '../../core/broadcast/drain.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { hasOtherVersion, typeOfFormat, VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.js';

@@ -3,9 +3,9 @@
 // `NodeControl` hides how the node is hosted. Both the UDP node and the nodes of the emulator implement it, so the same
 // RPC handlers serve real and emulated nodes.
 
+import type { DrainReport } from '../../core/broadcast/drain.js';
 import type { LocalFile } from '../../core/files/catalog.js';
-import type { CatchUpProgress } from '../../core/node/catch-up.js';
-import type { DrainReport } from '../../core/node/drain.js';
+import type { CatchUpProgress } from '../../core/history/catch-up.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';

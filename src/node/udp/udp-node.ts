@@ -13,8 +13,8 @@
 // datagram.
 
 import { randomInt } from 'node:crypto';
+import type { DrainReport } from '../../core/broadcast/drain.js';
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
-import type { DrainReport } from '../../core/node/drain.js';
 import type { Node, NodeOptions, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';

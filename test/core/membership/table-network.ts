@@ -3,7 +3,6 @@
 import { acceptRecords } from '../../../src/core/delivery/link/packet-sequence.js';
 import type { MembershipContext } from '../../../src/core/membership/link-state.js';
 import { MemberTable } from '../../../src/core/membership/member-table.js';
-import type { NodeRuntime } from '../../../src/core/node/runtime.js';
 import { Node } from '../../../src/core/node.js';
 import { drawEpoch, joinOrigin } from '../../../src/core/protocol/epoch.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
@@ -15,6 +14,7 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { Timers } from '../../../src/core/protocol/timers.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
+import type { NodeRuntime } from '../../../src/core/runtime/runtime.js';
 import { decode, encode, encodedSize } from '../../../src/wire/codec.js';
 
 /** Length of a simulation step, which is also the delay of every packet, in milliseconds. */

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { DrainReport } from '../../../src/core/node/drain.js';
+import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';

@@ -1,23 +1,23 @@
 // Wires up the services that address nodes by name (private messages, search and file sharing) and dispatches their
 // packets. Packets for other nodes are forwarded hop by hop by `RouteRepair`.
 
-import type { NodeComponents } from '../delivery/components.js';
-import type { LocalFile } from '../files/catalog.js';
-import type { FileHost } from '../files/file-host.js';
-import { FileSharing } from '../files/files.js';
-import { type Content, createContent } from '../protocol/content.js';
-import type { Peer } from '../protocol/context.js';
-import { invalidRequest, PeersterError } from '../protocol/errors.js';
-import type { DropReason } from '../protocol/events.js';
-import { LIMITS } from '../protocol/limits.js';
-import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
-import { isValidName, validatePrivateContent } from '../protocol/validation.js';
-import { SearchFlooder, SearchRequestHandler } from '../search/search-requests.js';
-import { MatchIndex, SearchManager } from '../search/searches.js';
-import { PrivateMessenger } from '../unicast/private-messages.js';
-import type { RouteDiscovery } from '../unicast/route-discovery.js';
-import { RouteRepair } from '../unicast/route-repair.js';
-import type { RoutingTable } from '../unicast/routing-table.js';
+import type { NodeComponents } from './delivery/components.js';
+import type { LocalFile } from './files/catalog.js';
+import type { FileHost } from './files/file-host.js';
+import { FileSharing } from './files/files.js';
+import { type Content, createContent } from './protocol/content.js';
+import type { Peer } from './protocol/context.js';
+import { invalidRequest, PeersterError } from './protocol/errors.js';
+import type { DropReason } from './protocol/events.js';
+import { LIMITS } from './protocol/limits.js';
+import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from './protocol/packet.js';
+import { isValidName, validatePrivateContent } from './protocol/validation.js';
+import { SearchFlooder, SearchRequestHandler } from './search/search-requests.js';
+import { MatchIndex, SearchManager } from './search/searches.js';
+import { PrivateMessenger } from './unicast/private-messages.js';
+import type { RouteDiscovery } from './unicast/route-discovery.js';
+import { RouteRepair } from './unicast/route-repair.js';
+import type { RoutingTable } from './unicast/routing-table.js';
 
 /** The private message, search and file services of one node. Created on first use, because most nodes only gossip. */
 export class UnicastServices {

@@ -5,12 +5,12 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
+import type { HoleRepair } from '../history/hole-repair.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import type { Rumor } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
-import type { HoleRepair } from './hole-repair.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
 export class RumorReceiver {

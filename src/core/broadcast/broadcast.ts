@@ -14,6 +14,11 @@ import { AntiEntropy } from '../dissemination/anti-entropy.js';
 import type { DisseminationFactory } from '../dissemination/built-in-strategies.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import { Reconciliation } from '../dissemination/reconciliation.js';
+import { CatchUp } from '../history/catch-up.js';
+import { History } from '../history/history.js';
+import { HoleRepair } from '../history/hole-repair.js';
+import { Join } from '../history/join.js';
+import { TombstoneScanner } from '../history/tombstone-scanner.js';
 import type { Membership } from '../membership/membership.js';
 import type { PublishedRequest } from '../mode.js';
 import type { Neighbor } from '../peers/neighbor.js';
@@ -36,13 +41,8 @@ import {
 import type { Peer } from '../protocol/peer.js';
 import type { Origin } from '../rumors/origin.js';
 import { RouteRumorTimer } from '../unicast/routing-table.js';
-import { CatchUp } from './catch-up.js';
-import { History } from './history.js';
-import { HoleRepair } from './hole-repair.js';
-import { Join } from './join.js';
 import { RumorReceiver } from './rumor-receiver.js';
 import { challengeIfUnvalidated, respondToStatus } from './status-responder.js';
-import { TombstoneScanner } from './tombstone-scanner.js';
 
 /** Rumors, acknowledgments and anti-entropy at one node. Only `Node` and its tables should change this state. */
 export class Broadcast {
