@@ -4,7 +4,7 @@ import type { Socket } from 'node:dgram';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../src/core/protocol/random.js';
 import { UdpProxy } from '../../src/testbed/engines/sockets/proxy/udp-proxy.js';
-import type { SocketAddress } from '../../src/testbed/scenario/courses/course.js';
+import type { SocketAddress } from '../../src/testbed/scenario/external/courses/course.js';
 import { loss, uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
 import { LinkRules } from '../../test/support/link-rules.js';

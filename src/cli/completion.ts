@@ -7,7 +7,7 @@
 // asynchronous candidates, and passes candidates to the shell unescaped.
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
-import { splitShellWords } from '../testbed/scenario/programs/commands.js';
+import { splitShellWords } from '../testbed/scenario/external/commands.js';
 import { commanderCommand, findOption, parseUiAddress, readCredentials, readEnvVar } from './commander-command.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';

@@ -23,14 +23,14 @@ import {
 import { plainText } from '../testbed/report/terminal/board.js';
 import { paint } from '../testbed/report/terminal/display.js';
 import { withBuiltPrograms } from '../testbed/runner/open-network.js';
-import type { CourseYear } from '../testbed/scenario/courses/years.js';
 import {
   formatOptions,
   formatShellWord,
   quoteShellWord,
   splitShellWords,
   withDefaultCourseCommands,
-} from '../testbed/scenario/programs/commands.js';
+} from '../testbed/scenario/external/commands.js';
+import type { CourseYear } from '../testbed/scenario/external/courses/years.js';
 import {
   courseOfProgram,
   DEFAULT_PROGRAM,
@@ -38,7 +38,7 @@ import {
   type ProgramAssignment,
   type ProgramInterface,
   UNSUPPORTED_COURSE_MESSAGE,
-} from '../testbed/scenario/programs/external-program.js';
+} from '../testbed/scenario/external/external-program.js';
 import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
 import { splitFailureMessage } from '../testbed/supervisor/process-handle.js';
 import { formatCount } from '../text/format.js';

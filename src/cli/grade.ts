@@ -44,11 +44,11 @@ import { type InstructorOverlay, readOverlay } from '../coursework/grader/overla
 import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
-import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
-import { COURSES_BY_YEAR, type CourseYear } from '../testbed/scenario/courses/years.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
-import { parseClientTemplate } from '../testbed/scenario/programs/commands.js';
-import type { ExternalProgram } from '../testbed/scenario/programs/external-program.js';
+import { parseClientTemplate } from '../testbed/scenario/external/commands.js';
+import { COURSE_2018 } from '../testbed/scenario/external/courses/peerster.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../testbed/scenario/external/courses/years.js';
+import type { ExternalProgram } from '../testbed/scenario/external/external-program.js';
 import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
 import { sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';

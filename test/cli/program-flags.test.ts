@@ -12,8 +12,8 @@ import {
   resolveProgramAssignments,
 } from '../../src/cli/network/options.js';
 import { selectRequirements } from '../../src/coursework/conformance/checks/all.js';
-import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
-import type { ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
+import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/external/commands.js';
+import type { ExternalProgram } from '../../src/testbed/scenario/external/external-program.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 

@@ -23,7 +23,7 @@ import {
   strategyMessage,
 } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
-import { datagramKind } from '../../src/testbed/scenario/courses/peerster.js';
+import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
 import { encode, encodedSize } from '../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
 import { dropsOf, NodeHarness, peers, vector } from './node-harness.js';

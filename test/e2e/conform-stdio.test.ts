@@ -7,7 +7,7 @@ import { createHarnessOptions } from '../../src/coursework/conformance/harness/h
 import { getRetestSelection } from '../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
-import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
+import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/external/external-program.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { requires } from '../support/requires.js';
 import { buildGoNode } from './tools.js';

@@ -20,7 +20,7 @@ import { PortAllocator } from '../../src/testbed/external/build/external-program
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
-import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
+import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/external/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { uploadRequests } from '../api/sharing.js';
 import { callError } from '../api/test-server.js';

@@ -14,7 +14,7 @@ import {
 } from '../../src/coursework/grader/grading-queue.js';
 import { runWorker } from '../../src/coursework/grader/grading-worker.js';
 import { readProcFile } from '../../src/node/proc-file.js';
-import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
+import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/external/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';

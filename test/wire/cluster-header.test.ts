@@ -4,7 +4,7 @@ import { Capability, rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { createClusterWarner } from '../../src/node/logging/cluster-warnings.js';
-import { datagramKind } from '../../src/testbed/scenario/courses/peerster.js';
+import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
 import { withClusterHeader } from '../../src/wire/cluster-header.js';
 import { encode } from '../../src/wire/codec.js';
 import { Endpoint } from '../../src/wire/endpoint.js';

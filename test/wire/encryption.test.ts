@@ -10,7 +10,7 @@ import { rumor, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Timers } from '../../src/core/protocol/timers.js';
 import { NODE_CIPHER_SUITE } from '../../src/node/cipher-suite.js';
-import { datagramKind } from '../../src/testbed/scenario/courses/peerster.js';
+import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
 import { encryptedKindOf, withClusterHeader } from '../../src/wire/cluster-header.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { EncryptionLayer } from '../../src/wire/encryption/encryption-layer.js';

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { clusterHeaderBytes, MAX_CLUSTER_NAME_BYTES } from '../../src/core/protocol/cluster.js';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status, want } from '../../src/core/protocol/packet.js';
-import { TrafficDecoder } from '../../src/testbed/engines/inference/traffic-inference.js';
+import { TrafficDecoder } from '../../src/testbed/engines/external/traffic-inference.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
 import { pathProbe } from '../../src/wire/message-format.js';

@@ -10,15 +10,15 @@ import {
   quoteShellWord,
   splitShellWords,
   withDefaultCourseCommands,
-} from '../../testbed/scenario/programs/commands.js';
+} from '../../testbed/scenario/external/commands.js';
 import {
   DEFAULT_PROGRAM,
   type ExternalProgram,
   PROGRAM_INTERFACES,
   type ProgramAssignment,
   type ProgramInterface,
-} from '../../testbed/scenario/programs/external-program.js';
-import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
+} from '../../testbed/scenario/external/external-program.js';
+import { findProgramProblems } from '../../testbed/scenario/external/program-check.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { describeTopologies } from '../../testbed/scenario/topology/registry.js';
 import { collectValues, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';

@@ -19,8 +19,8 @@ import {
   type ScenarioReplacements,
 } from '../../testbed/scenario/checks/scenario.js';
 import { decodeText } from '../../testbed/scenario/decode-text.js';
-import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
-import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
+import { formatOptions, formatShellWord } from '../../testbed/scenario/external/commands.js';
+import { defaultEngineFor } from '../../testbed/scenario/external/external-program.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import {

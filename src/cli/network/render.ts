@@ -18,8 +18,8 @@ import {
   renderCompose,
   renderPodman,
 } from '../../testbed/deploy/rendered-network.js';
+import { formatShellWord } from '../../testbed/scenario/external/commands.js';
 import { isSelfOrganizing } from '../../testbed/scenario/membership.js';
-import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
 import {

@@ -10,7 +10,7 @@ import type { ShrinkSearch } from '../../testbed/runner/shrink/search.js';
 import type { FailurePoint } from '../../testbed/runner/shrink/shrink.js';
 import { type ShrinkResult, shrink, sizeOf } from '../../testbed/runner/shrink/shrink.js';
 import type { Task } from '../../testbed/runner/workers/worker-process.js';
-import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
+import { formatShellWord } from '../../testbed/scenario/external/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../testbed/scenario/yaml/write/network-file.js';
 import { formatCount } from '../../text/format.js';

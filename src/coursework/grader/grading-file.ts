@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import { isMap, isScalar, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
-import { COURSES_BY_YEAR, type CourseYear } from '../../testbed/scenario/courses/years.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../../testbed/scenario/external/courses/years.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Incremental, runToCompletion } from '../../testbed/scenario/topology/incremental.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';

@@ -15,13 +15,13 @@ import { MachineMonitor } from '../../testbed/checker/machine/machine-monitor.js
 import { applyRecipe } from '../../testbed/external/build/build-program.js';
 import { ExternalPrograms } from '../../testbed/external/build/external-programs.js';
 import { convertLineEndings } from '../../testbed/external/build/recipes/recipe.js';
-import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
-import { formatShellWord, quoteShellWord, splitShellWords } from '../../testbed/scenario/programs/commands.js';
+import { formatShellWord, quoteShellWord, splitShellWords } from '../../testbed/scenario/external/commands.js';
+import { COURSES_BY_YEAR } from '../../testbed/scenario/external/courses/years.js';
 import {
   courseOfProgram,
   type ExternalProgram,
   UNSUPPORTED_COURSE_MESSAGE,
-} from '../../testbed/scenario/programs/external-program.js';
+} from '../../testbed/scenario/external/external-program.js';
 import { latestEndTimeMs } from '../../testbed/scenario/scenario.js';
 import { isolatedCommand } from '../../testbed/supervisor/isolated-run.js';
 import type { SupervisorClient } from '../../testbed/supervisor/process-handle.js';

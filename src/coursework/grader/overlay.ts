@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { create } from 'tar';
 import { copyDirectory, readSourceTree, writeFiles } from '../../testbed/external/build/build-program.js';
 import { findProjectRoot } from '../../testbed/external/build/recipes/find-recipe.js';
-import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
+import { formatShellWord } from '../../testbed/scenario/external/commands.js';
 import { removeDirectory } from '../../testbed/supervisor/supervisor.js';
 
 /** Name under which students download the overlay from their page. */

@@ -17,7 +17,7 @@ import type { NodeControl, PeerChange } from '../../node/control/node-control.js
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { NetworkMembership } from '../scenario/membership.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../scenario/scenario-node.js';
-import type { ExternalNode } from './external-node.js';
+import type { ExternalNode } from './external/external-node.js';
 import type { NetworkObserver } from './network-observer.js';
 import type { Time } from './time.js';
 

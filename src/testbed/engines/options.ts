@@ -9,18 +9,18 @@ import { type Settings, settings } from '../../core/protocol/settings.js';
 import { validateClusterMember } from '../../node/option-checks.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehavior } from '../scenario/disk-behavior.js';
+import { type ExternalProgram, type ProgramAssignment, programForNode } from '../scenario/external/external-program.js';
+import { externalProgramInClusterError } from '../scenario/external/program-check.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
 import type { NetworkMembership } from '../scenario/membership.js';
-import { type ExternalProgram, type ProgramAssignment, programForNode } from '../scenario/programs/external-program.js';
-import { externalProgramInClusterError } from '../scenario/programs/program-check.js';
 import type { NamedStrategy, ScenarioNode } from '../scenario/scenario-node.js';
 import type { LinkWithProperties } from '../scenario/topology/formats/named-graph.js';
 import type { Links } from '../scenario/topology/links.js';
 import type { Digest } from './digest.js';
 import type { Engine } from './engine.js';
+import type { ProgramStarter, StepObserver } from './external/stdio-protocol.js';
 import type { TrafficObserverFactory } from './network-observer.js';
-import type { ProgramStarter, StepObserver } from './stdio-protocol.js';
 import type { EventLoop, TimeSlicingOptions } from './time-slicing.js';
 
 /** Per-step checks and recording for an emulated network. */

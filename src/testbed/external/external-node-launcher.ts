@@ -7,7 +7,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
-import { type ExternalNodeEnvironment, type ExternalNodeInit, ExternalNodeRecord } from '../engines/external-node.js';
+import {
+  type ExternalNodeEnvironment,
+  type ExternalNodeInit,
+  ExternalNodeRecord,
+} from '../engines/external/external-node.js';
 import type { ExternalNodeLauncher } from '../engines/processes/process-engine.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import {
@@ -16,8 +20,8 @@ import {
   type CommandTemplate,
   parseClientCommand,
   parseNodeCommand,
-} from '../scenario/programs/commands.js';
-import { courseOfProgram, type ExternalProgram } from '../scenario/programs/external-program.js';
+} from '../scenario/external/commands.js';
+import { courseOfProgram, type ExternalProgram } from '../scenario/external/external-program.js';
 import { programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
 import {
   arePortsFree,

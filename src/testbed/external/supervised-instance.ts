@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
-import { ExternalNode, type ExternalNodeInit } from '../engines/external-node.js';
+import { ExternalNode, type ExternalNodeInit } from '../engines/external/external-node.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
 import {
   describeExited,

@@ -1,12 +1,12 @@
 // Creates an engine of a given kind: emulated, local, processes or attached. The code of each engine is loaded on
 // demand.
 import { PeersterError } from '../../core/protocol/errors.js';
-import type { StdioNodeSupport } from '../engines/emulated/stdio-manager.js';
 import type { Engine } from '../engines/engine.js';
+import type { StdioNodeSupport } from '../engines/external/stdio-manager.js';
 import { checkClusterNode, type EngineOptions } from '../engines/options.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
-import { checkEngine, checkSameProtocol } from '../scenario/programs/program-check.js';
+import { checkEngine, checkSameProtocol } from '../scenario/external/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import { checkNodesFitInHeap } from './check-heap.js';

@@ -4,7 +4,7 @@ import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
 import type { StepLog } from '../external/stdio/step-log.js';
 import { passRateOf, type ScenarioRun, type ScenarioRuns, summarize } from '../report/results.js';
-import { needsRecipe } from '../scenario/programs/external-program.js';
+import { needsRecipe } from '../scenario/external/external-program.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { BuildProgress } from '../scenario/topology/incremental.js';

@@ -19,12 +19,12 @@ import { buildReport, type NetworkReport } from '../recording/network-report.js'
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import { HistoryRecorder } from '../recording/run-history.js';
 import type { CheckedReport } from '../report/results.js';
+import { courseOfNetwork } from '../scenario/external/external-program.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
 import { minimumPerLinkDelay } from '../scenario/faults/per-link-behavior.js';
 import { isFullyConnected, isSelfOrganizing } from '../scenario/membership.js';
 import { formatNames } from '../scenario/node-patterns.js';
-import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';

@@ -7,7 +7,7 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
 import { DEFAULT_CLUSTER } from '../../node/option-checks.js';
-import { courseOfNetwork, type ProgramAssignment } from './programs/external-program.js';
+import { courseOfNetwork, type ProgramAssignment } from './external/external-program.js';
 
 /** Enables membership and failure detection on every node of a network. */
 export interface NetworkMembership {

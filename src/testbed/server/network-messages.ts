@@ -14,6 +14,7 @@ import { checkStrategyName } from '../../node/option-checks.js';
 import type { Result, Violation } from '../checker/result.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import { readFaultKind, readLinkSelection, readRestartMemory, readWholeMs } from '../engines/fault-messages.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../external/api/program-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import { faultDefinition, type LinkFault, validateFaultDuration } from '../scenario/faults/fault.js';
@@ -21,7 +22,6 @@ import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { HostedNetwork, TimedFault } from './hosted-network.js';
-import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {

@@ -30,6 +30,7 @@ import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } fro
 import { DeleteNetworkRequest, type Fault, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
 import { toFaultMessage } from '../engines/fault-messages.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
+import { programPolicyForCall } from '../external/api/program-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import { type FaultTargets, noteIneffectiveFaults } from '../scenario/checks/ineffective-faults.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
@@ -69,7 +70,6 @@ import {
 import { advance, awaitConverged, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
-import { programPolicyForCall } from './program-messages.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { toTimelineCommand } from './timeline-command.js';
 import { watchNetwork } from './watch-network.js';

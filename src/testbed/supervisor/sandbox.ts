@@ -11,7 +11,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { readProcFile } from '../../node/proc-file.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import type { ProgramLimits } from '../scenario/programs/external-program.js';
+import type { ProgramLimits } from '../scenario/external/external-program.js';
 
 /**
  * The resources that a sandboxed program can access, in addition to its working directory and the system's programs.

@@ -3,8 +3,8 @@
 
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
-import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
-import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/inference/self-reported-state.js';
+import { ExternalNodeRecord } from '../../../src/testbed/engines/external/external-node.js';
+import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/external/self-reported-state.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
 import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
 import { textOf } from '../../support/messages.js';

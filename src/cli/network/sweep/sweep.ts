@@ -38,7 +38,7 @@ import {
   yieldRunsUntilPrecise,
 } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
-import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
+import { formatOptions, formatShellWord } from '../../../testbed/scenario/external/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';

@@ -10,8 +10,8 @@ import {
   isPortOpen,
   launchOptionsFor,
 } from '../../../testbed/external/build/external-programs.js';
-import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
-import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
+import type { ClientCall } from '../../../testbed/scenario/external/commands.js';
+import type { ExternalProgram } from '../../../testbed/scenario/external/external-program.js';
 import { nodeExitedError, type ProcessHandle } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { SHARED_FILES } from '../fixtures.js';

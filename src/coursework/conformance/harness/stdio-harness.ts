@@ -2,14 +2,14 @@
 // the machine does not affect the protocol deadlines.
 import { setImmediate } from 'node:timers/promises';
 import { settings } from '../../../core/protocol/settings.js';
-import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/node-table.js';
-import { StdioNodeDriver } from '../../../testbed/engines/emulated/stdio-driver.js';
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
+import { NodeAddresses } from '../../../testbed/engines/external/node-addresses.js';
+import { StdioNodeDriver } from '../../../testbed/engines/external/stdio-driver.js';
 import { toNumericSettings } from '../../../testbed/engines/numeric-settings.js';
 import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
-import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
-import { courseOfProgram } from '../../../testbed/scenario/programs/external-program.js';
+import type { ClientCall } from '../../../testbed/scenario/external/commands.js';
+import { courseOfProgram } from '../../../testbed/scenario/external/external-program.js';
 import { splitFailureMessage } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import {

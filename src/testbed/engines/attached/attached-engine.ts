@@ -19,7 +19,7 @@ import type {
 } from '../../../gen/peerster/v1alpha/attachment.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
-import type { SocketAddress } from '../../scenario/courses/course.js';
+import type { SocketAddress } from '../../scenario/external/courses/course.js';
 import { checkAttachedFault, type LinkFault } from '../../scenario/faults/fault.js';
 import { faultsOfLink } from '../../scenario/faults/per-link-behavior.js';
 import { DROP } from '../../scenario/links/link-rule.js';

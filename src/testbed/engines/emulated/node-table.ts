@@ -10,10 +10,10 @@ import { encode, type WirePacket } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
+import type { StdioNodeDriver } from '../external/stdio-driver.js';
 import { resolveNodeSettings } from '../options.js';
 import type { EmulatedNodeControl } from './emulated-control.js';
 import type { MemoryDisk } from './memory-disk.js';
-import type { StdioNodeDriver } from './stdio-driver.js';
 
 /** A datagram in the emulator: either packet objects or their encoded bytes. */
 export type Datagram = WirePacket | Uint8Array;

@@ -36,11 +36,12 @@ import {
 } from '../../../wire/endpoint.js';
 import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
 import { PathLayer } from '../../../wire/path-layer.js';
-import type { DatagramFormat } from '../../scenario/courses/course.js';
-import { datagramKind } from '../../scenario/courses/peerster.js';
+import type { DatagramFormat } from '../../scenario/external/courses/course.js';
+import { datagramKind } from '../../scenario/external/courses/peerster.js';
+import { courseOfNetwork } from '../../scenario/external/external-program.js';
 import { DROP, type LinkBehavior, roundToMicroseconds } from '../../scenario/links/link-rule.js';
-import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
+import type { StdioNodeSupport } from '../external/stdio-manager.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
 import { TimeQueue } from '../time-queue.js';
@@ -50,7 +51,6 @@ import { LinkTable } from './links.js';
 import { LogDisks, type NodeDisk } from './log-disks.js';
 import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './node-table.js';
 import { DeferredInputs, EmulatedNodeTable, encodeDatagram, NO_WAKE_TIME } from './node-table.js';
-import type { StdioNodeSupport } from './stdio-manager.js';
 
 /** A queued event: the index of a node to wake up, a datagram or a disk completion. */
 type SimulatedEvent = number | DatagramInTransit | (() => void);

@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
-import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
+import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
 import type { OutputLine } from '../../supervisor/protocol.js';

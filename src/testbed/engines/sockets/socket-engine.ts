@@ -20,7 +20,8 @@ import type { NodeControl, PeerChange } from '../../../node/control/node-control
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
-import type { SocketAddress } from '../../scenario/courses/course.js';
+import type { SocketAddress } from '../../scenario/external/courses/course.js';
+import { courseOfNetwork } from '../../scenario/external/external-program.js';
 import {
   checkLinksCanChange,
   isFullyConnected,
@@ -28,7 +29,6 @@ import {
   type NetworkMembership,
 } from '../../scenario/membership.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
-import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
 import { ChosenLinks } from '../chosen-links.js';
@@ -41,8 +41,8 @@ import {
   selfLinkError,
   unknownAddressError,
 } from '../engine.js';
-import type { ExternalNode } from '../external-node.js';
-import { TrafficInference } from '../inference/traffic-inference.js';
+import type { ExternalNode } from '../external/external-node.js';
+import { TrafficInference } from '../external/traffic-inference.js';
 import {
   type NetworkObserver,
   NetworkObservers,

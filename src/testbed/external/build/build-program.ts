@@ -10,7 +10,7 @@ import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
-import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/programs/external-program.js';
+import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/external/external-program.js';
 import { programFailedError, type SupervisorClient } from '../../supervisor/process-handle.js';
 import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { findRecipe } from './recipes/find-recipe.js';

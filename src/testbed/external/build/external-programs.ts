@@ -18,7 +18,7 @@ import {
   type ExternalProgram,
   hasSockets,
   type ProgramAssignment,
-} from '../../scenario/programs/external-program.js';
+} from '../../scenario/external/external-program.js';
 import { findBuiltProgram } from '../../supervisor/built-program.js';
 import { SupervisorClient, splitFailureMessage } from '../../supervisor/process-handle.js';
 import type { LaunchOptions } from '../../supervisor/protocol.js';

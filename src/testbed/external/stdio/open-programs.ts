@@ -1,6 +1,6 @@
-import { StdioNodeManager, type StdioNodeSupport } from '../../engines/emulated/stdio-manager.js';
+import { StdioNodeManager, type StdioNodeSupport } from '../../engines/external/stdio-manager.js';
 import type { EngineOptions } from '../../engines/options.js';
-import { programForNode } from '../../scenario/programs/external-program.js';
+import { programForNode } from '../../scenario/external/external-program.js';
 import { ProgramPool } from './program-pool.js';
 
 /**

@@ -13,8 +13,8 @@ import type {
   ProgramProcess,
   ProgramResponse,
   StartEvent,
-} from '../../engines/stdio-protocol.js';
-import type { ProgramLimits } from '../../scenario/programs/external-program.js';
+} from '../../engines/external/stdio-protocol.js';
+import type { ProgramLimits } from '../../scenario/external/external-program.js';
 import { describeExited, programFailedError } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import type { StepWatchdog } from './step-watchdog.js';

@@ -2,7 +2,7 @@
 // that uses the same seed.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
-import type { ProgramEvent, StepObserver } from '../../engines/stdio-protocol.js';
+import type { ProgramEvent, StepObserver } from '../../engines/external/stdio-protocol.js';
 import { encodeEventLine, truncateLine } from './stdio-process.js';
 
 /** Maximum total length of the recorded responses, in characters. Steps beyond this limit are not compared. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observer.js';
-import type { SocketAddress } from '../../scenario/courses/course.js';
+import type { SocketAddress } from '../../scenario/external/courses/course.js';
 import { BufferedFileWriter } from './buffered-file-writer.js';
 
 /** Placeholder address for a node that has never been started. */

@@ -8,8 +8,8 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { checkAssertion, type ExpectedDelivery, expectedDeliveries, type RecordedRun } from '../../checker/result.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
+import type { ProgramStarter, StepObserver } from '../../engines/external/stdio-protocol.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
-import type { ProgramStarter, StepObserver } from '../../engines/stdio-protocol.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import type { CheckedReport } from '../../report/results.js';
 import {

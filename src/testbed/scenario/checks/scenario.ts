@@ -13,19 +13,19 @@ import { validateClusterMember, validateClusterName } from '../../../node/option
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { catchError } from '../catch-error.js';
 import { controlsNodes, planChurn } from '../churn/churn.js';
+import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../external/external-program.js';
+import {
+  checkEngine,
+  checkProgram,
+  externalProgramInClusterError,
+  MIXED_PROTOCOLS_MESSAGE,
+} from '../external/program-check.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../node-name.js';
 import { formatNames, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
-import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
-import {
-  checkEngine,
-  checkProgram,
-  externalProgramInClusterError,
-  MIXED_PROTOCOLS_MESSAGE,
-} from '../programs/program-check.js';
 import { addedNodes, latestEndTimeMs, type NodeOverride, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
 import { checkSettingsAffectStrategy, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';

@@ -2,7 +2,7 @@
 
 import { isMap } from 'yaml';
 import { checkScenario, type ScenarioReplacements } from '../checks/scenario.js';
-import { courseOfNetwork } from '../programs/external-program.js';
+import { courseOfNetwork } from '../external/external-program.js';
 import type { Scenario } from '../scenario.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { network } from './parts/network.js';

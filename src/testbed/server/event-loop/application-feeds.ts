@@ -23,7 +23,7 @@ import { isTruncated, NO_POSITION, peekEntry, type VisibleEntry } from '../../..
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
-import { createExternalNodeControl } from '../external-node-service.js';
+import { createExternalNodeControl } from '../../external/api/external-node-service.js';
 
 export type EventPayload = NonNullable<LoopEvent['payload']>;
 

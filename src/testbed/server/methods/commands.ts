@@ -8,15 +8,15 @@ import { validateStrategySettings } from '../../../node/option-checks.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
 import { createPacer } from '../../engines/time-slicing.js';
+import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../../external/api/program-messages.js';
 import { stopsNodes } from '../../scenario/churn/random-faults.js';
+import type { ExternalProgram } from '../../scenario/external/external-program.js';
+import { checkEngine, checkSameProtocol } from '../../scenario/external/program-check.js';
 import { checkLinksCanChange } from '../../scenario/membership.js';
-import type { ExternalProgram } from '../../scenario/programs/external-program.js';
-import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { estimateNamedLinks, estimateNodes } from '../memory-estimates.js';
 import { readStrategy, toNetworkNodeMessage } from '../network-messages.js';
-import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
 import { toTimelineCommand } from '../timeline-command.js';
 

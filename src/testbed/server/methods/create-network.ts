@@ -11,19 +11,27 @@ import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alp
 import { validateClusterName } from '../../../node/option-checks.js';
 import { Digest } from '../../engines/digest.js';
 import { runInTimeSlices, type TimeSlicingOptions } from '../../engines/time-slicing.js';
+import {
+  checkDirectory,
+  checkProgramsAllowed,
+  checkSandboxAvailable,
+  type ProgramPolicy,
+  programPolicyForCall,
+  readProgram,
+} from '../../external/api/program-messages.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
 import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
-import { findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
 import {
   ENGINE_BY_INTERFACE,
   type ExternalProgram,
   type ProgramAssignment,
-} from '../../scenario/programs/external-program.js';
-import { checkEngine } from '../../scenario/programs/program-check.js';
+} from '../../scenario/external/external-program.js';
+import { checkEngine } from '../../scenario/external/program-check.js';
+import { findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../scenario/scenario.js';
 import type { EngineKind, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toSortedJson } from '../../scenario/stable-names.js';
@@ -46,14 +54,6 @@ import {
 } from '../memory-estimates.js';
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
-import {
-  checkDirectory,
-  checkProgramsAllowed,
-  checkSandboxAvailable,
-  type ProgramPolicy,
-  programPolicyForCall,
-  readProgram,
-} from '../program-messages.js';
 import type { ScenarioWithFiles } from '../uploaded-strategies.js';
 import { addNodes, readScenarioNode } from './commands.js';
 

@@ -5,9 +5,9 @@ import { describe, expect, test } from 'vitest';
 import type { PeerList } from '../../../../src/core/protocol/context.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { LinkTable } from '../../../../src/testbed/engines/emulated/links.js';
-import { NodeAddresses } from '../../../../src/testbed/engines/emulated/node-addresses.js';
 import { VirtualPeer } from '../../../../src/testbed/engines/emulated/node-table.js';
 import { createPeerList } from '../../../../src/testbed/engines/emulated/peer-lists.js';
+import { NodeAddresses } from '../../../../src/testbed/engines/external/node-addresses.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 
 const SMALL_NODE_COUNT = 6;

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { NamedTimers } from '../../../../src/testbed/engines/emulated/stdio-driver.js';
-import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/stdio-manager.js';
+import { NamedTimers } from '../../../../src/testbed/engines/external/stdio-driver.js';
+import { StdioNodeInstance } from '../../../../src/testbed/engines/external/stdio-manager.js';
 import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { StepLog } from '../../../../src/testbed/external/stdio/step-log.js';
 import { WATCHDOG_ARRAY_INDEXES, WatchdogWorker } from '../../../../src/testbed/external/stdio/step-watchdog.js';
-import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
+import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/external/external-program.js';
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
 

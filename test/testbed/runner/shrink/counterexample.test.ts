@@ -3,7 +3,11 @@
 import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { isRumor, routeRumor, rumor, status } from '../../../../src/core/protocol/packet.js';
-import type { ProgramEvent, ProgramProcess, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
+import type {
+  ProgramEvent,
+  ProgramProcess,
+  ProgramResponse,
+} from '../../../../src/testbed/engines/external/stdio-protocol.js';
 import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/counterexample.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';

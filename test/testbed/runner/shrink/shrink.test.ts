@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
+import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/external/stdio-protocol.js';
 import {
   reconnectAroundRemovedNodes,
   ShrinkSearch,

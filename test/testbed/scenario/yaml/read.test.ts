@@ -1,7 +1,7 @@
 // Tests the parsing of network files.
 
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
+import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/external/external-program.js';
 import {
   collectScenarioNotes,
   mapStrategies,

@@ -15,7 +15,7 @@ import { canonicalHost } from '../../../../node/udp/addresses/address.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
 import { decode, encode } from '../../../../wire/codec.js';
-import { countRumorsInDatagram, datagramKind } from '../../../scenario/courses/peerster.js';
+import { countRumorsInDatagram, datagramKind } from '../../../scenario/external/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
 

@@ -8,8 +8,8 @@
 import type { Peer } from '../../../../core/protocol/context.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { UdpSocket } from '../../../../node/udp/udp-socket.js';
-import type { SocketAddress } from '../../../scenario/courses/course.js';
-import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
+import type { SocketAddress } from '../../../scenario/external/courses/course.js';
+import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
 import type { DatagramObserver } from '../../network-observer.js';
 import { LinkEmulator } from './link-emulator.js';
 import type { UdpProxyOptions } from './udp-proxy.js';

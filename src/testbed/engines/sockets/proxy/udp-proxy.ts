@@ -9,8 +9,8 @@
 // node to all its neighbors, and the proxy rewrites the addresses inside the packets.
 
 import type { Peer } from '../../../../core/protocol/context.js';
-import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/course.js';
-import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
+import type { DatagramFormat, SocketAddress } from '../../../scenario/external/courses/course.js';
+import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
 import type { LinkBehavior } from '../../../scenario/links/link-rule.js';
 import type { DatagramObserver, NetworkObservers } from '../../network-observer.js';
 import { LinkEmulator } from './link-emulator.js';

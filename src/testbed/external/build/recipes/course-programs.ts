@@ -4,8 +4,8 @@
 // A node defines the flag `-gossipAddr` (or its equivalent since 2021), and a client defines `-msg`. Optional flags are
 // passed only if the source code defines them.
 
-import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
-import { COURSE_SINCE_2021 } from '../../../scenario/courses/since-2021.js';
+import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
+import { COURSE_SINCE_2021 } from '../../../scenario/external/courses/since-2021.js';
 import { noRecipeError, type Recipe } from './recipe.js';
 import { directoryOf, isInside, joinPath, type Source } from './source-tree.js';
 

@@ -3,7 +3,7 @@
 // `findRecipe` tries each language in turn. This file contains the recipes for Rust, Java, Make, CMake, build scripts
 // and prebuilt executables. See go-recipe.ts and script-recipes.ts for the other languages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
-import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
+import { formatShellWord, splitShellWords } from '../../../scenario/external/commands.js';
 import {
   chooseClient,
   clientFlags,

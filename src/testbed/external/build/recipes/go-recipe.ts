@@ -4,8 +4,8 @@
 // of a project that they were copied from, or keep the node and the client in one directory. The recipe generates
 // go.mod files and rewrites import paths in a copy of the submission, but does not change any other code.
 import { PeersterError } from '../../../../core/protocol/errors.js';
-import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
-import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
+import { formatShellWord, splitShellWords } from '../../../scenario/external/commands.js';
+import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
 import {
   chooseClient,
   clientFlags,

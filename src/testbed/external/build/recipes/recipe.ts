@@ -1,8 +1,8 @@
 // Types and helpers shared by all recipes. A recipe is the detected set of commands that build and start a submission.
 
 import { PeersterError } from '../../../../core/protocol/errors.js';
-import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
-import { formatShellWord } from '../../../scenario/programs/commands.js';
+import { formatShellWord } from '../../../scenario/external/commands.js';
+import { COURSE_2018 } from '../../../scenario/external/courses/peerster.js';
 
 /** Describes how to build and start a submission. All paths and commands are relative to `directory`. */
 export interface Recipe {

@@ -1,7 +1,7 @@
 // Detects the entry point and the dependencies of nodes written in Python, JavaScript and TypeScript. Dependencies are
 // installed with network access, so their installation must not run any code from the submission or from the packages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
-import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
+import { formatShellWord, splitShellWords } from '../../../scenario/external/commands.js';
 import {
   chooseClient,
   chooseNode,

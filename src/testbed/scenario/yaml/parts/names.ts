@@ -11,7 +11,7 @@ import {
   type SettingValue,
   settingUnit,
 } from '../../../../core/protocol/settings.js';
-import { COURSES_BY_YEAR, type CourseYear } from '../../courses/years.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../../external/courses/years.js';
 import type { NodePatterns } from '../../node-patterns.js';
 import { writeDuration } from '../../write-values.js';
 import { checked, type Field, keyOf, listOf, record, tuple } from '../shape/compounds.js';

@@ -4,18 +4,18 @@
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
 import { catchError } from '../../catch-error.js';
-import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
-import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
-import { validateTestbedNodeName } from '../../node-name.js';
-import { withDefaultCourseCommands } from '../../programs/commands.js';
+import { withDefaultCourseCommands } from '../../external/commands.js';
+import { COURSES_BY_YEAR } from '../../external/courses/years.js';
 import {
   DEFAULT_PROGRAM,
   defaultEngineFor,
   PROGRAM_INTERFACES,
   PROGRAM_LIMIT_FIELDS,
   type ProgramAssignment,
-} from '../../programs/external-program.js';
+} from '../../external/external-program.js';
+import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
+import { validateTestbedNodeName } from '../../node-name.js';
 import { EMPTY_SCENARIO, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';

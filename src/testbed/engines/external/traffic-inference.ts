@@ -21,10 +21,10 @@ import { keepCourseFields } from '../../../wire/course-fields.js';
 import { Reassembler } from '../../../wire/fragments.js';
 import { counterLabelOf } from '../../../wire/packet-counters.js';
 import { withoutStatusExtensions } from '../../../wire/status-message.js';
-import type { SocketAddress } from '../../scenario/courses/course.js';
+import type { SocketAddress } from '../../scenario/external/courses/course.js';
 import type { Engine } from '../engine.js';
-import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
+import type { ExternalNodeRecord } from './external-node.js';
 import { type Arrival, type InferredState, TrafficInferredState } from './inferred-state.js';
 import {
   MessageTable,

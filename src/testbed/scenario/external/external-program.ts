@@ -1,11 +1,12 @@
 // The configuration of external programs that run as nodes: their commands, interface, resource limits and course
 // protocol.
-import type { Course } from '../courses/course.js';
-import { MAELSTROM } from '../courses/maelstrom.js';
-import { COURSE_2018, CUSTOM_PROTOCOL } from '../courses/peerster.js';
-import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
+
 import { type DefinedFieldValues, defaultFieldValues, type FieldDefinitions } from '../kinds.js';
 import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
+import type { Course } from './courses/course.js';
+import { MAELSTROM } from './courses/maelstrom.js';
+import { COURSE_2018, CUSTOM_PROTOCOL } from './courses/peerster.js';
+import { COURSE_SINCE_2021 } from './courses/since-2021.js';
 
 export const PROGRAM_LIMIT_FIELDS = {
   build: { unit: 'duration', description: 'Timeout for each build command.', default: 120_000 },

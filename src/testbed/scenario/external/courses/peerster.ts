@@ -3,11 +3,11 @@
 // This file defines their flags, timers and mandatory requirements, and the functions that classify datagrams without
 // fully decoding them.
 
-import { formatAddress } from '../../../core/protocol/address.js';
-import { simple, status } from '../../../core/protocol/packet.js';
-import { encryptedKindOf, withoutClusterHeader } from '../../../wire/cluster-header.js';
-import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
-import { COUNTER_LABELS, type CounterLabel } from '../../../wire/packet-counters.js';
+import { formatAddress } from '../../../../core/protocol/address.js';
+import { simple, status } from '../../../../core/protocol/packet.js';
+import { encryptedKindOf, withoutClusterHeader } from '../../../../wire/cluster-header.js';
+import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../../wire/codec.js';
+import { COUNTER_LABELS, type CounterLabel } from '../../../../wire/packet-counters.js';
 import type { Course, DatagramFormat } from './course.js';
 
 /**

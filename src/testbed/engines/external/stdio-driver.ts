@@ -3,9 +3,9 @@
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import type { DatagramFormat } from '../../scenario/courses/course.js';
-import type { ProgramAction, ProgramEvent, ProgramProcess, StartEvent } from '../stdio-protocol.js';
+import type { DatagramFormat } from '../../scenario/external/courses/course.js';
 import type { NodeAddresses } from './node-addresses.js';
+import type { ProgramAction, ProgramEvent, ProgramProcess, StartEvent } from './stdio-protocol.js';
 
 /** The services and callbacks that a `StdioNodeDriver` needs from its network. */
 export interface StdioDriverHost {

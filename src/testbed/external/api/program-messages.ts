@@ -1,15 +1,15 @@
 // Converts ExternalProgram messages, and enforces the server's policy on running code that clients supply.
 import { isAbsolute } from 'node:path';
 import type { CallContext } from 'nice-grpc';
-import { requireScope } from '../../api/access/scope.js';
-import { toMilliseconds } from '../../api/messages/durations.js';
-import { enumToString } from '../../api/messages/enums.js';
-import { invalidRequest, invalidSetting, PeersterError } from '../../core/protocol/errors.js';
-import type { Duration } from '../../gen/google/protobuf/duration.js';
-import * as api from '../../gen/peerster/v1alpha/network.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
-import type { AttachedNode } from '../scenario/attached-node.js';
-import { withDefaultCourseCommands } from '../scenario/programs/commands.js';
+import { requireScope } from '../../../api/access/scope.js';
+import { toMilliseconds } from '../../../api/messages/durations.js';
+import { enumToString } from '../../../api/messages/enums.js';
+import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import type { Duration } from '../../../gen/google/protobuf/duration.js';
+import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { MAX_TIMER_DELAY_MS } from '../../../node/udp/system-clock.js';
+import type { AttachedNode } from '../../scenario/attached-node.js';
+import { withDefaultCourseCommands } from '../../scenario/external/commands.js';
 import {
   DEFAULT_PROGRAM,
   DEFAULT_PROGRAM_LIMITS,
@@ -17,8 +17,8 @@ import {
   hasSockets,
   type ProgramInterface,
   type ProgramLimits,
-} from '../scenario/programs/external-program.js';
-import { checkProgram } from '../scenario/programs/program-check.js';
+} from '../../scenario/external/external-program.js';
+import { checkProgram } from '../../scenario/external/program-check.js';
 
 /**
  * A server's policy for running client-supplied code, together with the default program and attached nodes for its
@@ -109,7 +109,7 @@ export function checkDirectory({ directory }: ExternalProgram): void {
 /** Throws UNSUPPORTED if a program requires a sandbox and this system cannot provide one. */
 export async function checkSandboxAvailable(programs: readonly (ExternalProgram | undefined)[]): Promise<void> {
   if (!programs.some((program) => program?.isSandboxed)) return;
-  const { sandboxUnavailableReason } = await import('../supervisor/isolated-run.js');
+  const { sandboxUnavailableReason } = await import('../../supervisor/isolated-run.js');
   const reason = sandboxUnavailableReason();
   if (reason !== undefined)
     throw new PeersterError(

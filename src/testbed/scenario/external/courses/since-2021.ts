@@ -1,5 +1,5 @@
-import { formatAddress } from '../../../core/protocol/address.js';
-import { extractJsonRumors, parseJsonPacket } from '../../../wire/json-packets.js';
+import { formatAddress } from '../../../../core/protocol/address.js';
+import { extractJsonRumors, parseJsonPacket } from '../../../../wire/json-packets.js';
 import type { Course } from './course.js';
 
 /**

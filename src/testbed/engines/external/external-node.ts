@@ -4,11 +4,11 @@
 // program's output, which is the only source for some events, for example a completed download or a finished search.
 // `ExternalNodeRecord` reconstructs the log, peers, routes and counters that NodeService reports for the node.
 import { setMaxListeners } from 'node:events';
-import { toHex } from '../../core/hashing/hash.js';
-import { createContent } from '../../core/protocol/content.js';
-import type { Peer } from '../../core/protocol/context.js';
-import { PeersterError } from '../../core/protocol/errors.js';
-import type { NodeEvent } from '../../core/protocol/events.js';
+import { toHex } from '../../../core/hashing/hash.js';
+import { createContent } from '../../../core/protocol/content.js';
+import type { Peer } from '../../../core/protocol/context.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import type { NodeEvent } from '../../../core/protocol/events.js';
 import {
   type Packet,
   type PrivateMessage,
@@ -17,16 +17,16 @@ import {
   type SearchReply,
   type SimpleMessage,
   simple,
-} from '../../core/protocol/packet.js';
-import { validateMessageText } from '../../core/protocol/validation.js';
-import { MessageLog } from '../../core/rumors/log.js';
-import type { Route } from '../../core/unicast/routing-table.js';
-import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';
-import { parseAddress } from '../../node/udp/addresses/address.js';
-import { counterLabelOf, PacketCounters } from '../../wire/packet-counters.js';
-import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
-import type { InferredState } from './inference/inferred-state.js';
-import type { Time } from './time.js';
+} from '../../../core/protocol/packet.js';
+import { validateMessageText } from '../../../core/protocol/validation.js';
+import { MessageLog } from '../../../core/rumors/log.js';
+import type { Route } from '../../../core/unicast/routing-table.js';
+import { type ParsedLine, parseLine } from '../../../node/logging/line-reader.js';
+import { parseAddress } from '../../../node/udp/addresses/address.js';
+import { counterLabelOf, PacketCounters } from '../../../wire/packet-counters.js';
+import type { ClientCall, ClientPlaceholder } from '../../scenario/external/commands.js';
+import type { Time } from '../time.js';
+import type { InferredState } from './inferred-state.js';
 
 /** The properties of an external node instance that are fixed when the instance starts. */
 export type ExternalNodeInit = Pick<

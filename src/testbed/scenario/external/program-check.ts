@@ -2,8 +2,8 @@
 
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { catchError } from '../catch-error.js';
-import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
 import { parseClientCommand, parseMessagesCommand, parseNodeCommand, parseStdioCommand } from './commands.js';
+import { COURSE_SINCE_2021 } from './courses/since-2021.js';
 import {
   courseOfNetwork,
   courseOfProgram,

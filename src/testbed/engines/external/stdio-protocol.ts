@@ -1,7 +1,7 @@
 // The interface between the emulated engine and stdio nodes: external programs that read events and write actions in
 // virtual time. The engine defines the interface, and testbed/external/stdio implements it with real processes.
-import type { SettingName } from '../../core/protocol/settings.js';
-import type { ExternalProgram } from '../scenario/programs/external-program.js';
+import type { SettingName } from '../../../core/protocol/settings.js';
+import type { ExternalProgram } from '../../scenario/external/external-program.js';
 
 /** Starts the programs of stdio nodes. One starter can serve several networks, one after another. */
 export interface ProgramStarter {

@@ -4,8 +4,8 @@
 // substituted for each node and each client call.
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { suggestSpelling } from '../../../core/protocol/spelling.js';
-import type { ProgramConventions } from '../courses/course.js';
-import { COURSE_2018 } from '../courses/peerster.js';
+import type { ProgramConventions } from './courses/course.js';
+import { COURSE_2018 } from './courses/peerster.js';
 import type { ExternalProgram } from './external-program.js';
 
 /**

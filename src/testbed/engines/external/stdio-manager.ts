@@ -6,17 +6,17 @@ import type { NodeOptions } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { NodeEvent } from '../../../core/protocol/events.js';
-import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
-import { courseOfProgram, type ExternalProgram } from '../../scenario/programs/external-program.js';
+import type { ClientCall, ClientPlaceholder } from '../../scenario/external/commands.js';
+import { courseOfProgram, type ExternalProgram } from '../../scenario/external/external-program.js';
 import type { Neighbors, PrintedLine } from '../engine.js';
-import { ExternalNode, type ExternalNodeInit, ExternalNodeRecord } from '../external-node.js';
-import { TrafficInference } from '../inference/traffic-inference.js';
 import type { DatagramObserver, NetworkObservers, PacketObserver } from '../network-observer.js';
 import { toNumericSettings } from '../numeric-settings.js';
-import type { ProgramEvent, ProgramStarter, StepObserver } from '../stdio-protocol.js';
+import type { Time } from '../time.js';
+import { ExternalNode, type ExternalNodeInit, ExternalNodeRecord } from './external-node.js';
 import type { NodeAddresses } from './node-addresses.js';
 import { type StdioDriverHost, StdioNodeDriver } from './stdio-driver.js';
-import type { VirtualTime } from './virtual-time.js';
+import type { ProgramEvent, ProgramStarter, StepObserver } from './stdio-protocol.js';
+import { TrafficInference } from './traffic-inference.js';
 
 /** The hooks that add support for stdio nodes to an emulated engine. */
 export interface StdioNodeSupport {
@@ -46,7 +46,8 @@ export const NO_STDIO_NODES: StdioNodeLifecycle = {
 /** The part of the emulated engine that stdio nodes use. */
 export interface StdioNodeHost {
   readonly seed: number;
-  readonly time: VirtualTime;
+  /** The emulator's clock. See `VirtualTime` for the two additional methods. */
+  readonly time: Time & { requestPause(): void; keepRunning(): () => void };
   readonly names: readonly string[];
   /** The synthetic addresses by which programs refer to nodes. */
   readonly addresses: NodeAddresses;

@@ -3,7 +3,7 @@
 // The testbed detects, builds, starts and controls external programs, and interprets their packets and output,
 // according to a `Course` value. The other files in this directory define one value for each supported protocol.
 
-import type { Settings } from '../../../core/protocol/settings.js';
+import type { Settings } from '../../../../core/protocol/settings.js';
 
 /** The protocol, command-line conventions and requirements of a course in which students implement gossip nodes. */
 export interface Course {
