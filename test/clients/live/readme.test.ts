@@ -145,9 +145,9 @@ echo 'export default { resolve: { preserveSymlinks: true }, test: { testTimeout:
 
 describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
   for (const { language, fence, tools, passed } of [
-    { language: 'python', fence: 'python', tools: requires('python', 'make'), passed: /6 passed/ },
+    { language: 'python', fence: 'python', tools: requires('python', 'make'), passed: /7 passed/ },
     { language: 'go', fence: 'go', tools: requires('go', 'make'), passed: /^PASS$/m },
-    { language: 'typescript', fence: 'ts', tools: {}, passed: /6 passed/ },
+    { language: 'typescript', fence: 'ts', tools: {}, passed: /7 passed/ },
   ]) {
     test(
       `the ${language} tutorial's tests pass, and the documented seed reproduces the tutorial's example failure`,
