@@ -22,13 +22,10 @@ function updateChangelog() {
   const text = readFileSync('CHANGELOG.md', 'utf8');
   const [before, after] = text.split(UNRELEASED);
   if (after === undefined || /^\s*(## |$)/.test(after)) {
-    console.error("CHANGELOG.md has no entries under [Unreleased]. Describe this version's changes there first.");
+    console.error('CHANGELOG.md has no entries under [Unreleased]. List the changes under that heading first.');
     process.exitCode = 1;
     return;
   }
-  writeFileSync(
-    'CHANGELOG.md',
-    `${before}${UNRELEASED}\n## [${version}] - ${new Date().toISOString().slice(0, 10)}\n${after}`,
-  );
+  writeFileSync('CHANGELOG.md', `${before}## [${version}] - ${new Date().toISOString().slice(0, 10)}\n${after}`);
   git('add', 'CHANGELOG.md');
 }

@@ -31,15 +31,20 @@ beforeEach(() => {
 test('npm version updates the changelog and the client versions, tags the release and rejects an empty release', () => {
   run('npm', 'version', '7.8.9');
   expect(readFileSync(join(directory, 'CHANGELOG.md'), 'utf8')).toMatch(
-    /^# Changelog\n\n## \[Unreleased\]\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
+    /^# Changelog\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
   );
   expect(readFileSync(join(directory, PYTHON_VERSION_FILE), 'utf8')).toContain('\n__version__ = "7.8.9"');
   expect(readFileSync(join(directory, GO_VERSION_FILE), 'utf8')).toContain('\nconst Version = "7.8.9"');
   expect(git('tag', '--points-at', 'HEAD')).toBe('v7.8.9\n');
   expect(git('status', '--short')).toBe('');
 
-  expect(() => run('npm', 'version', '7.9.0'), 'a release without changelog entries').toThrow(
+  expect(() => run('npm', 'version', '7.9.0'), 'a release without an Unreleased section').toThrow(
     'CHANGELOG.md has no entries under [Unreleased]',
   );
   expect(git('tag')).not.toContain('7.9.0');
+});
+
+test('the version hook rejects an empty Unreleased section', () => {
+  writeFileSync(join(directory, 'CHANGELOG.md'), '# Changelog\n\n## [Unreleased]\n\n## [1.0.0]\n\n- A thing.\n');
+  expect(() => run(process.execPath, 'scripts/release/new-version.mjs')).toThrow('has no entries under [Unreleased]');
 });
