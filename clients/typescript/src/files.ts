@@ -103,7 +103,7 @@ export class Download implements AsyncIterable<DownloadProgress> {
  * The node continues the search if the client stops reading.
  */
 export class Search implements AsyncIterable<SearchMatch> {
-  /** ID for `Node.followSearch` and `Node.cancelSearch`. Zero until the iteration has started. */
+  /** ID for the SearchFiles and CancelSearch RPCs. Zero until the iteration has started. */
   id = 0;
   /** The reason why the search ended and the number of full matches. Undefined until the iteration has finished. */
   ended: SearchEnded | undefined;
