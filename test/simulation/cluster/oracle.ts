@@ -4,7 +4,7 @@
 //   reported the loss, or retention removed it and a gap says so.
 // - `only copy`: a publisher with a reachable neighbor never evicts the only copy of a message.
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
-// - `false failure`: load alone causes no failure report.
+// - `false failure`: the load that features.ts draws causes no failure report by itself.
 // - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
 // - `ID recovery`: in the default mode, a node reuses no ID that its neighbors report in time (see also id-reuse.ts).
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
