@@ -332,7 +332,8 @@ export const LIMITS = {
   logBytes: 268_435_456,
   /**
    * Maximum size of a log without a disk, as a multiple of its limits, while its oldest entry is a message of the node
-   * that no neighbor has. At this size, the node stops accepting relayed messages.
+   * that no neighbor has. At this size, the node stops accepting relayed messages. It accepts its neighbors' own
+   * messages up to the next multiple.
    */
   pinnedLog: 2,
 } as const;
