@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MIN_FLIGHT_BYTES, QueueLimit } from '../../src/core/peers/queue-limit.js';
+import { MIN_WINDOW_BYTES, QueueLimit } from '../../src/core/peers/queue-limit.js';
 import { Random } from '../../src/core/protocol/random.js';
 
 /** The most that the sender's congestion window would allow. */
@@ -31,7 +31,7 @@ describe('QueueLimit', () => {
     const flights = new Sender().run(200, (bytes) => Math.max(baseMs, bytes / bytesPerMs)).slice(20);
     const queueMs = flights.map((bytes) => bytes / bytesPerMs - baseMs).sort((a, b) => a - b);
     expect(queueMs[flights.length / 2]).toBeCloseTo(100, -1);
-    expect(flights.filter((bytes) => bytes === MIN_FLIGHT_BYTES).length).toBeLessThan(flights.length / 10);
+    expect(flights.filter((bytes) => bytes === MIN_WINDOW_BYTES).length).toBeLessThan(flights.length / 10);
   });
 
   test.each([75, 150, 10_000])('opens again after the path has become %i ms longer', (addedMs) => {

@@ -74,7 +74,7 @@ export class Mongering implements Dissemination {
     for (const rumor of this.delivery.onRouteRumorAck(origin, from)) this.flipCoin(rumor, from);
   }
 
-  onStreamed(rumor: Rumor, peer: Peer): void {
+  onAcknowledgedByReport(rumor: Rumor, peer: Peer): void {
     this.flipCoin(rumor, peer);
   }
 

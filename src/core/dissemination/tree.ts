@@ -343,7 +343,7 @@ export class Tree implements Dissemination, StatusPolicy {
     this.continueMongering(rumor, peer);
   }
 
-  onStreamed(rumor: Rumor, peer: Peer): void {
+  onAcknowledgedByReport(rumor: Rumor, peer: Peer): void {
     this.continueMongering(rumor, peer);
   }
 

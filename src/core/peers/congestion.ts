@@ -8,7 +8,7 @@
 //
 // Times are monotonic milliseconds, and sizes are bytes.
 
-import { MIN_FLIGHT_BYTES, QueueLimit, type SendSnapshot } from './queue-limit.js';
+import { MIN_WINDOW_BYTES, QueueLimit, type SendSnapshot } from './queue-limit.js';
 import { GRANULARITY_MS, type RoundTripTime } from './round-trip-time.js';
 
 /** The datagram size in which the window grows. */
@@ -70,7 +70,7 @@ export class CongestionController {
     this.batchBytes += bytes;
     this.lastBytes = bytes;
     // Small rumors that were paced one by one would each need a datagram.
-    if (this.batchBytes < MIN_FLIGHT_BYTES) return;
+    if (this.batchBytes < MIN_WINDOW_BYTES) return;
     const { rtt } = this;
     const window = Math.max(this.window, bytes);
     const gain = this.congestionWindow < this.slowStartThreshold ? 2 : 1.25;
@@ -106,7 +106,7 @@ export class CongestionController {
     this.rtt.lostAt = now;
     this.bytesInFlight -= bytes;
     if (sentAt <= this.reducedAt) return;
-    const floor = this.queueLimit.hasQueue ? MIN_FLIGHT_BYTES : LOSSY_WINDOW_BYTES;
+    const floor = this.queueLimit.hasQueue ? MIN_WINDOW_BYTES : LOSSY_WINDOW_BYTES;
     // In slow start, the window has doubled since the lost data was sent.
     const factor = this.congestionWindow < this.slowStartThreshold ? 0.5 : DECREASE_FACTOR;
     const reduced = Math.max(floor, factor * this.congestionWindow);
@@ -123,7 +123,7 @@ export class CongestionController {
     this.reducedAt = now;
   }
 
-  /** Removes data from the flight whose fate no longer matters. */
+  /** Stops counting data as in flight, because its fate no longer matters. */
   onDiscarded(bytes: number): void {
     this.bytesInFlight -= bytes;
   }

@@ -15,7 +15,7 @@
 // Times are monotonic milliseconds, and sizes are bytes.
 
 /** Number of bytes that may always be in flight: four datagrams. */
-export const MIN_FLIGHT_BYTES = 4_800;
+export const MIN_WINDOW_BYTES = 4_800;
 /** Queuing delay that a sender may cause, unless its path is very long. */
 const MIN_TARGET_DELAY_MS = 100;
 /** Number of samples in the filters. There are about four per round trip. */
@@ -78,7 +78,7 @@ export class QueueLimit {
     if (now < this.nextProbeAt || this.queuingDelay < this.targetDelay / 2) return;
     this.probingSince = now;
     this.nextProbeAt = Number.POSITIVE_INFINITY;
-    this.maxBytes = MIN_FLIGHT_BYTES;
+    this.maxBytes = MIN_WINDOW_BYTES;
   }
 
   /** Updates the limit when the report for a checkpoint arrives. */
@@ -90,7 +90,7 @@ export class QueueLimit {
     if (snapshot.dataSentAt > this.probingSince) this.endProbe(delay, now);
     if (Number.isFinite(this.probingSince)) return;
     this.baseDelay = Math.min(this.baseDelay, this.averageDelay);
-    this.maxBytes = Math.max(MIN_FLIGHT_BYTES, ...samples.map((sample) => this.limitOf(sample)));
+    this.maxBytes = Math.max(MIN_WINDOW_BYTES, ...samples.map((sample) => this.limitOf(sample)));
   }
 
   private endProbe(delay: number, now: number): void {

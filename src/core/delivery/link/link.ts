@@ -69,7 +69,7 @@ export interface DeliveryListener {
   /** Called when a peer has not acknowledged a rumor within `ackTimeout`. */
   onTimeout?(rumor: Rumor, peer: Peer): void;
   /** Called when a report acknowledges a rumor that was sent at once, or the last of the queued rumors. */
-  onStreamed?(rumor: Rumor, peer: Peer): void;
+  onAcknowledgedByReport?(rumor: Rumor, peer: Peer): void;
   /**
    * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
    * retransmission timeout, like `max_ack_delay` in RFC 9002.
@@ -144,9 +144,10 @@ export abstract class Link {
   /** For each origin slot, the last time at which the peer got most of that origin's rumors from other nodes. */
   protected servedByOthersAt: (number | undefined)[] = [];
   readonly flights = new Map<Origin, Flight>();
-  /** Number and size of the rumors in flight, summed over all origins. */
+  /** Number of rumors in all flights. */
   protected inFlightCount = 0;
-  inFlightBytes = 0;
+  /** Size of the rumors in all flights, except for the rumors that a checkpoint has turned into spans. */
+  flightBytes = 0;
   /** Time at which `inFlightCount` last rose from zero. */
   protected inFlightSince = 0;
   /**
@@ -302,13 +303,13 @@ export abstract class Link {
     this.usedAt = now;
     this.unansweredSince ??= now;
     if (next?.rumor.id === rumor.id) {
-      this.inFlightBytes += bytes - next.bytes;
+      this.flightBytes += bytes - next.bytes;
       flight.inFlight[at] = sent;
       return next.sentAt;
     }
     if (next === undefined) flight.inFlight = append(flight.inFlight, sent);
     else flight.inFlight.splice(at, 0, sent);
-    this.inFlightBytes += bytes;
+    this.flightBytes += bytes;
     if (this.inFlightCount++ === 0) this.inFlightSince = now;
     if (this.inFlightCount >= BUSY_THRESHOLD) this.isBusy = true;
     return NEVER;
@@ -402,7 +403,7 @@ export abstract class Link {
   protected takeInFlight(flight: Flight, count = flight.inFlight.length): Rumor[] {
     const taken = flight.inFlight.splice(0, count);
     this.inFlightCount -= taken.length;
-    for (const { bytes } of taken) this.inFlightBytes -= bytes;
+    for (const { bytes } of taken) this.flightBytes -= bytes;
     this.endIfDone(flight);
     return taken.map(({ rumor }) => rumor);
   }

@@ -194,7 +194,7 @@ export class PacketSequence {
     const entry = new Entry(this, queue, packet, Math.max(bytes, minBytes), now);
     this.queues.set(kind, queue);
     queue.unsent.push(entry);
-    this.charge(entry, 1);
+    this.countQueued(entry, 1);
     return entry;
   }
 
@@ -299,11 +299,11 @@ export class PacketSequence {
   private end(entry: Entry): void {
     entry.endedAt = this.reportedAt;
     this.numbered.delete(entry);
-    this.charge(entry, -1);
+    this.countQueued(entry, -1);
     if (entry.queue.bytes === 0) this.queues.delete(queueKindOf(entry.packet));
   }
 
-  private charge({ queue, bytes }: Entry, sign: 1 | -1): void {
+  private countQueued({ queue, bytes }: Entry, sign: 1 | -1): void {
     const change = sign * Math.max(bytes, MIN_QUEUED_BYTES);
     queue.bytes += change;
     this.pool.queuedBytes += change;

@@ -10,7 +10,7 @@
 //
 // Nothing is queued for an unvalidated address, whose next Status reveals what it is still missing.
 //
-// Invariant: each byte in flight counts toward either `inFlightBytes` or the congestion controller's `bytesInFlight`.
+// Invariant: each byte in flight counts toward either `flightBytes` or the congestion controller's `bytesInFlight`.
 
 import { INITIAL_WINDOW_BYTES } from '../../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../../peers/neighbor.js';
@@ -90,7 +90,7 @@ interface Traffic {
   /** Index of the entry of `TURNS` that goes next. */
   turn: number;
   /** Whether the last flush may have left traffic waiting for the window. */
-  isBacklogged: boolean;
+  isBlocked: boolean;
   /** Number of probe timeouts since the last report. */
   probeCount: number;
   /** Time at which a report has ended a long silence, or Infinity once a later checkpoint has been answered. */
@@ -142,7 +142,7 @@ export class PeersterLink extends Link implements Timer {
       unanswered: [],
       query: undefined,
       turn: 0,
-      isBacklogged: false,
+      isBlocked: false,
       probeCount: 0,
       resumedAt: Number.POSITIVE_INFINITY,
       activeAt: 0,
@@ -202,7 +202,7 @@ export class PeersterLink extends Link implements Timer {
   }
 
   private get usedBytes(): number {
-    return this.traffic?.window.usedBytes ?? this.inFlightBytes;
+    return this.traffic?.window.usedBytes ?? this.flightBytes;
   }
 
   sendFrom(origin: Origin, firstId: number): void {
@@ -257,7 +257,7 @@ export class PeersterLink extends Link implements Timer {
    * peer choose one of the neighbors that could send the rumors.
    */
   private exceedsWindow(gaps: readonly Gap[]): boolean {
-    let room = INITIAL_WINDOW_BYTES + this.inFlightBytes;
+    let room = INITIAL_WINDOW_BYTES + this.flightBytes;
     for (const { origin, from } of gaps)
       for (let id = from; id < origin.nextId; id++) {
         const rumor = origin.get(id, 'cached');
@@ -275,7 +275,7 @@ export class PeersterLink extends Link implements Timer {
     for (let id = from; id < to; id++) {
       const sentAt = flight?.sentAt(id) ?? Number.NEGATIVE_INFINITY;
       if (sentAt > lostBefore) continue;
-      // A large flight may only be waiting in the queue of a slow path, where more copies would delay the keepalives.
+      // Many rumors may only be waiting in the queue of a slow path, where more copies would delay the keepalives.
       const hasRoom = Number.isFinite(sentAt) ? this.usedBytes <= MAX_BLINDLY_RESENT_BYTES : this.hasWindowSpace;
       const rumor = hasRoom ? origin.get(id) : undefined;
       if (rumor === undefined || !this.monger(origin, rumor)) return false;
@@ -307,14 +307,14 @@ export class PeersterLink extends Link implements Timer {
   override enqueue(packet: BulkPacket): QueuedPacket | undefined {
     const bytes = this.parts.context.outbox.sizeOf(packet) + MAX_SEQUENCE_BYTES;
     if (!this.isValidated || bytes > LIMITS.datagramBytes) return super.enqueue(packet);
-    const { packets, window, isBacklogged } = this.activate();
+    const { packets, window, isBlocked } = this.activate();
     // Several blocks in one reply save CPU time, but they cannot be paced and are not retransmitted.
     const allowsBurst = bytes <= INITIAL_WINDOW_BYTES || window.rtt.isShortAndLossless(this.parts.context.now);
     const allowsBatch = allowsBurst && bytes <= window.congestion.window;
     if (packet.kind === 'dataReply' && packet.more.length > 0 && !allowsBatch)
       return splitReply(packet).map((part) => this.enqueue(part))[0];
     const queued = packets.add(packet, bytes);
-    if (!isBacklogged) packets.sendTurn(queueKindOf(packet));
+    if (!isBlocked) packets.sendTurn(queueKindOf(packet));
     queued?.retain();
     return queued;
   }
@@ -372,8 +372,8 @@ export class PeersterLink extends Link implements Timer {
   }
 
   /** Returns the time at which an idle link releases its queues, or at which a busy link gives up on its neighbor. */
-  private findReleaseTime({ activeAt, unanswered, window, isBacklogged }: Traffic): number {
-    const isWaiting = unanswered.length > 0 || window.congestion.bytesInFlight > 0 || isBacklogged;
+  private findReleaseTime({ activeAt, unanswered, window, isBlocked }: Traffic): number {
+    const isWaiting = unanswered.length > 0 || window.congestion.bytesInFlight > 0 || isBlocked;
     return activeAt + (isWaiting ? this.stallTimeout : IDLE_TIMEOUT_FACTOR * this.parts.settings.ackTimeout);
   }
 
@@ -397,8 +397,8 @@ export class PeersterLink extends Link implements Timer {
     do rumors.queue.plan(window.congestion.window);
     while (window.isOpen && window.usedBytes < limit && this.sendNext(traffic));
     if (!window.isOpen) window.congestion.onBlocked(now);
-    traffic.isBacklogged = !window.isOpen || window.usedBytes >= limit;
-    if (traffic.isBacklogged) return window.readyAt;
+    traffic.isBlocked = !window.isOpen || window.usedBytes >= limit;
+    if (traffic.isBlocked) return window.readyAt;
     return rumors.loading.size > 0 ? now + DISK_RETRY_MS : Number.POSITIVE_INFINITY;
   }
 
@@ -421,15 +421,15 @@ export class PeersterLink extends Link implements Timer {
     if (this.parts.context.now >= window.checkpointAt || rumors.queue.listAsking().length > 0) return true;
     // Only a report can open a full window. While one is due, a further checkpoint would just fragment the window.
     const isStuck = window.readyAt === Number.POSITIVE_INFINITY && unanswered.length === 0;
-    return isStuck && window.unlistedBytes + this.inFlightBytes > 0;
+    return isStuck && window.unlistedBytes + this.flightBytes > 0;
   }
 
   sendCheckpoint(): void {
     const { window, rumors, packets, unanswered } = this.traffic as Traffic;
     const { now, outbox } = this.parts.context;
-    if (this.inFlightBytes > 0)
+    if (this.flightBytes > 0)
       for (const flight of this.flights.values()) rumors.adopt(flight, this.nextIdOf(flight.origin));
-    this.inFlightBytes = 0;
+    this.flightBytes = 0;
     const snapshot = window.onCheckpoint();
     const number = this.nextNumber++;
     const listing = rumors.takeListing();
@@ -454,8 +454,8 @@ export class PeersterLink extends Link implements Timer {
    * path that may be slower than `ackTimeout` is measured first, because each Status would cause further copies.
    */
   protected recoverAt(sentAt: number): number {
-    if (this.inFlightBytes === 0 || !this.isValidated) return Number.POSITIVE_INFINITY;
-    const mayBeSlow = !this.isSilent && (this.hasTimedOut || this.inFlightBytes > STANDARD_BUNDLE_BYTES);
+    if (this.flightBytes === 0 || !this.isValidated) return Number.POSITIVE_INFINITY;
+    const mayBeSlow = !this.isSilent && (this.hasTimedOut || this.flightBytes > STANDARD_BUNDLE_BYTES);
     if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.linked))) return Number.POSITIVE_INFINITY;
     const ackDelay = this.host.listener.ackDelayOf?.(this.peer) ?? 0;
     // Without load, a tree entry also waits for the neighbor's next batch.
@@ -531,7 +531,7 @@ export class PeersterLink extends Link implements Timer {
     const rumors = flight === undefined ? [] : this.takeInFlight(flight, flight.indexOf(nextId));
     this.recordHas(origin, nextId);
     if (last !== undefined && last.id !== rumors.at(-1)?.id) rumors.push(last);
-    for (const rumor of rumors) this.host.listener.onStreamed?.(rumor, this.peer);
+    for (const rumor of rumors) this.host.listener.onAcknowledgedByReport?.(rumor, this.peer);
   }
 
   onRetransmitted(): void {

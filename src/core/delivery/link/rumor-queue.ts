@@ -1,6 +1,6 @@
 // Decides which origin a `PeersterLink` sends next. The rumors stay in the log, so the queue holds only ranges of IDs.
 //
-// A cursor that may send is in `fresh` or `history`, so finding the next rumor takes constant time. All cursors are
+// A cursor that may send is in `fresh` or `background`, so finding the next rumor takes constant time. All cursors are
 // scanned only when a slice of the log is exhausted, when further origins may be admitted, or when a report is due.
 //
 // Invariant: `refresh` is called after every change to a cursor.
@@ -27,8 +27,8 @@ export class RumorQueue {
   readonly cursors = new Map<Origin, Cursor>();
   /** The cursors that may send new rumors or the history that precedes them, in the order of their turns. */
   readonly fresh = new Set<Cursor>();
-  /** The cursors that may send rumors of the current slice of the log. */
-  readonly history = new Set<Cursor>();
+  /** The cursors that may send but yield to `fresh`, mostly with rumors of the current slice of the log. */
+  readonly background = new Set<Cursor>();
   /** Lower bound of the cursors' `reportDueAt`. */
   reportDueAt = Number.POSITIVE_INFINITY;
   /** The ranges that wait for a cursor (see `admitWaiting`), with the log positions at which they start. */
@@ -117,8 +117,8 @@ export class RumorQueue {
     this.reportDueAt = Math.min(this.reportDueAt, cursor.reportDueAt);
     if (!this.maySend(cursor)) return this.suspend(cursor);
     this.mustRewind ||= this.order.hasPassed(cursor.position);
-    (cursor.isBackground ? this.fresh : this.history).delete(cursor);
-    (cursor.isBackground ? this.history : this.fresh).add(cursor);
+    (cursor.isBackground ? this.fresh : this.background).delete(cursor);
+    (cursor.isBackground ? this.background : this.fresh).add(cursor);
   }
 
   /** Decides whether a cursor waits for its position in the log, and whether it yields to new rumors. */
@@ -149,7 +149,7 @@ export class RumorQueue {
   suspend(cursor: Cursor): void {
     cursor.runBytes = 0;
     this.fresh.delete(cursor);
-    this.history.delete(cursor);
+    this.background.delete(cursor);
   }
 
   maySend(cursor: Cursor): boolean {
@@ -176,15 +176,15 @@ export class RumorQueue {
   }
 
   /**
-   * Refills `history` if it has run out, and admits waiting origins early enough for their grants to arrive in time.
+   * Refills `background` if it has run out, and admits waiting origins early enough for their grants to arrive in time.
    */
   plan(window: number): void {
     const mayAdmit = this.waiting.size > 0 && this.sentBytes >= window / 2;
-    if (!this.hasChanged || !(this.history.size === 0 || this.mustRewind || mayAdmit)) return;
+    if (!this.hasChanged || !(this.background.size === 0 || this.mustRewind || mayAdmit)) return;
     this.advanceOrder();
     this.admitWaiting(window);
     for (const cursor of this.cursors.values())
-      if (cursor.isBackground && this.maySend(cursor)) this.history.add(cursor);
+      if (cursor.isBackground && this.maySend(cursor)) this.background.add(cursor);
     this.hasChanged = this.mustRewind = false;
     this.sentBytes = 0;
   }

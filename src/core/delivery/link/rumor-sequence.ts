@@ -116,7 +116,7 @@ export class RumorSequence {
   sendTurn(): boolean {
     const { queue, loading, window } = this;
     const fresh = findReady(queue.fresh, loading);
-    const old = findReady(this.requests.values(), loading) ?? findReady(queue.history, loading);
+    const old = findReady(this.requests.values(), loading) ?? findReady(queue.background, loading);
     const next = this.historyDeficit >= TURN_BYTES ? (old ?? fresh) : (fresh ?? old);
     if (next === undefined) return false;
     const before = window.usedBytes;
@@ -324,7 +324,7 @@ export class RumorSequence {
     if ((isRefused && neededGrant) || cursor.losses >= MAX_QUICK_RETRIES) this.pause(cursor);
     else if (!isRefused) {
       cursor.grantedUntil = now + this.link.ackTimeout + this.parts.peers.lagOf(this.link.peer);
-      if (nextId < cursor.next) this.askAboutHole(cursor);
+      if (nextId < cursor.next) this.askAboutMissing(cursor);
     }
     this.queue.refresh(cursor);
     const hasFinished = !isRefused && nextId > peerNextId && cursor.isDone && cursor.hasSent;
@@ -336,7 +336,7 @@ export class RumorSequence {
    * Asks about the neighbor's first missing rumors if nothing else accounts for them. Such rumors were not offered to
    * this link, or the neighbor has dropped them from its buffer.
    */
-  private askAboutHole(cursor: Cursor): void {
+  private askAboutMissing(cursor: Cursor): void {
     const { now } = this.parts.context;
     const from = cursor.peerNextId;
     let to = Math.min(cursor.next, cursor.end, from + MAX_SPAN_IDS);

@@ -14,7 +14,7 @@ export const TURN_BYTES = 16_384;
 
 interface WindowOwner {
   /** Size of the rumors that were sent at once and that no checkpoint has listed. They occupy the window too. */
-  readonly inFlightBytes: number;
+  readonly flightBytes: number;
   sendCheckpoint(): void;
 }
 
@@ -36,12 +36,12 @@ export class SendWindow {
   }
 
   get usedBytes(): number {
-    return this.link.inFlightBytes + this.congestion.bytesInFlight;
+    return this.link.flightBytes + this.congestion.bytesInFlight;
   }
 
   /** Earliest time at which more may be sent, or Infinity while the window is full. */
   get readyAt(): number {
-    return this.congestion.readyAt(this.link.inFlightBytes);
+    return this.congestion.readyAt(this.link.flightBytes);
   }
 
   get isOpen(): boolean {
