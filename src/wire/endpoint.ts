@@ -250,8 +250,8 @@ interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
 
 /**
  * Collects the outgoing packets of one event-loop iteration. On flush, packets that cannot be bundled are sent first,
- * in their original order, followed by the bundles for each peer. Keepalives and acknowledgments therefore precede bulk
- * data. A checkpoint stays behind the rumors that were queued before it.
+ * in their original order, followed by the bundles for each peer. Keepalives, Statuses and reports therefore precede
+ * bundled rumors. A checkpoint stays behind the rumors that were queued before it.
  */
 export class BundlingQueue {
   private queued: { readonly packet: Packet; readonly to: Peer }[] = [];

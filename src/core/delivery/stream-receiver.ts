@@ -1,9 +1,9 @@
-// Answers the checkpoints of streams (see link/peerster-link.ts), and chooses the one neighbor that may stream each
-// origin.
+// Answers the checkpoints of streams (see link/peerster-link.ts), and chooses each origin's supplier.
+// See "Terms" in docs/design/link.md.
 //
 // Several neighbors often have the rumors that a node is missing. The first neighbor to ask becomes the origin's
 // supplier, and the others are refused for as long as the supplier has more rumors and this node makes progress. During
-// a long transfer, each refused neighbor gets a trial, and the fastest one keeps the role.
+// a long transfer, each refused neighbor gets a trial, and an earlier supplier returns if it was twice as fast.
 //
 // Origins are interleaved on disk, so neighbors that divided them would each read their whole log. One neighbor, the
 // `diskReader`, therefore takes over all origins that it offers from its disk.

@@ -1,7 +1,8 @@
 // The link to a node of the EPFL course (CS-438), or to a neighbor that has not announced its capabilities yet.
 //
-// At most `sendWindow` rumors are in flight, and the origins of further rumors wait in a queue. A Status is the only
-// feedback. If none arrives while several rumors are outstanding, the first rumor in flight is sent again.
+// At most `sendWindow` rumors are in flight, or twice as many to fill a gap. The origins of further rumors wait in a
+// queue. A Status is the only feedback. If none arrives while rumors are queued or the link is busy, the first rumor in
+// flight is sent again. See "Terms" in docs/design/link.md.
 
 import { RttEstimator } from '../../peers/meters.js';
 import { type Rumor, routeRumor, type Status, type Want } from '../../protocol/packet.js';

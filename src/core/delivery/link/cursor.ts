@@ -1,4 +1,4 @@
-// The state that a `PeersterLink` keeps for each origin whose rumors are queued or listed in a checkpoint.
+// The cursors and spans of a `PeersterLink`. See "Terms" in docs/design/link.md.
 
 import { LIMITS } from '../../protocol/limits.js';
 import { type IdRange } from '../../protocol/packet.js';

@@ -1,11 +1,12 @@
-// The base class of both kinds of link. See docs/design/link.md, and "Sending under load" in
+// The base class of both kinds of link. See "Terms" in docs/design/link.md, and "Sending under load" in
 // docs/reference/protocol.md.
 //
-// A rumor that finds room in the window is sent at once, and stays in its origin's `Flight` until a Status acknowledges
-// it or `ackTimeout` expires. The strategy learns of either outcome, which drives rumor mongering. `CourseLink` and
-// `PeersterLink` decide how large the window is, where the other rumors wait, and how losses are repaired.
+// A rumor that finds room in the window is sent at once, and stays in its origin's `Flight` until a Status, a tree
+// entry or a report acknowledges it, or `ackTimeout` expires. The strategy learns of either outcome, which drives rumor
+// mongering. `CourseLink` and `PeersterLink` decide how large the window is, where the other rumors wait, and how
+// losses are repaired.
 //
-// Invariant: an origin has a `Flight` exactly while it has rumors in flight or is in the queue of a `CourseLink`.
+// Invariant: an origin has a `Flight` exactly while that flight has rumors or is in the queue of a `CourseLink`.
 
 import { append, lowerBound } from '../../collections.js';
 import type { Pacer } from '../../peers/meters.js';
@@ -37,7 +38,7 @@ interface InFlight {
   sentAt: number;
 }
 
-/** The outstanding rumors of one origin to one peer. */
+/** One origin's flight. A `CourseLink` also uses it as the origin's entry in the send queue. */
 export class Flight {
   /** The rumors in flight, in ascending order of ID. */
   inFlight: InFlight[] = [];

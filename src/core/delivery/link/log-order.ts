@@ -1,4 +1,4 @@
-// Decides which part of a node's history a neighbor receives next.
+// Decides which part of a node's history a neighbor receives next. See "Terms" in docs/design/link.md.
 //
 // Sending history origin by origin would read each page of the log once per origin, and a neighbor with a small log
 // would end up with old messages. History therefore goes out in slices of the log that fit in the cache. Within a

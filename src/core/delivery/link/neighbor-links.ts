@@ -1,7 +1,7 @@
-// The open links of one node.
+// The open links of one node. See "Terms" in docs/design/link.md.
 //
-// Links are short-lived, because most neighbors are idle. Without load, a link is closed as soon as nothing is
-// outstanding.
+// Links are short-lived, because most neighbors are idle. A link closes as soon as it records nothing useful (see
+// `Link.isDisposable`). `prune` closes the other links after an idle timeout.
 
 import { LoadMeter, Pacer } from '../../peers/meters.js';
 import { type QueuedPacket, sendUnqueued } from '../../protocol/context.js';

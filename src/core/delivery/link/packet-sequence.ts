@@ -1,8 +1,9 @@
-// The packets of a link that are not rumors: one bounded queue per kind, and the numbered packets in flight.
+// The numbered packets of a link, with one bounded queue per kind. See "Terms" in docs/design/link.md.
 //
 // A packet gets its number when it first enters the link's congestion window. Every checkpoint asks about all numbers
 // in flight, and its report lists the received ones (peers/received-packets.ts). A lost packet is sent again under the
-// same number. The neighbor processes packets as they arrive, so a loss delays no other packet.
+// same number if it `isRepeatable`, until it has been lost `MAX_LOSSES` times. The neighbor processes packets as they
+// arrive, without waiting for lost ones.
 //
 // A best-effort message is numbered only for congestion control, like a QUIC datagram (RFC 9221, section 5.2). It is
 // never sent again, and is dropped if the window has no room for it within `MAX_BEST_EFFORT_WAIT_MS`.
@@ -11,7 +12,7 @@
 //
 // A sequence starts at a random number, so that the neighbor does not confuse it with a sequence from before a restart.
 //
-// Invariant: the numbers in `numbered` span less than `SEQUENCE_WINDOW`.
+// Invariant: the numbers in `numbered` differ by less than `SEQUENCE_WINDOW`.
 
 import { bytesEqual } from '../../hashing/hash.js';
 import { ReceivedPackets, SEQUENCE_WINDOW } from '../../peers/received-packets.js';

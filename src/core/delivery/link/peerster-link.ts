@@ -1,12 +1,12 @@
-// The link to a Peerster neighbor. See docs/design/link.md, and "Streams" in docs/reference/protocol.md.
+// The link to a Peerster neighbor. See "Terms" in docs/design/link.md, and "Streams" in docs/reference/protocol.md.
 // delivery/stream-receiver.ts is the other end.
 //
 // A few rumors are sent at once and acknowledged by a Status (see link.ts). Other rumors wait in a `RumorSequence`, and
-// all other packets in a `PacketSequence`. `sendNext` decides which of them enters the `SendWindow` next.
+// numbered packets pass through a `PacketSequence`. `sendNext` decides which waiting data enters the `SendWindow` next.
 //
-// The link follows queued or overdue data with numbered checkpoints. A checkpoint lists what is in flight, and the
-// neighbor immediately reports what has arrived, as with POLL and STAT in SSCOP (ITU-T Q.2110). Each report therefore
-// yields an exact round-trip time and names the losses. A lost checkpoint or report is repaired by another checkpoint.
+// The link follows queued or overdue data with checkpoints, which the neighbor answers immediately, as with POLL and
+// STAT in SSCOP (ITU-T Q.2110). A report repeats the number of its checkpoint, so it yields an exact round-trip time. A
+// lost checkpoint or report is repaired by another checkpoint.
 //
 // Nothing is queued for an unvalidated address, whose next Status reveals what it is still missing.
 //
@@ -450,7 +450,7 @@ export class PeersterLink extends Link implements Timer {
   }
 
   /**
-   * Outside a cluster, the loss of a few small rumors is left to the strategy and to anti-entropy, as in the course. A
+   * Without membership, the loss of a few small rumors is left to the strategy and to anti-entropy, as in the course. A
    * path that may be slower than `ackTimeout` is measured first, because each Status would cause further copies.
    */
   protected recoverAt(sentAt: number): number {

@@ -1,9 +1,11 @@
 // Decides which origin a `PeersterLink` sends next. The rumors stay in the log, so the queue holds only ranges of IDs.
+// See "Terms" in docs/design/link.md.
 //
 // A cursor that may send is in `fresh` or `background`, so finding the next rumor takes constant time. All cursors are
-// scanned only when a slice of the log is exhausted, when further origins may be admitted, or when a report is due.
+// scanned only when a slice of the log is exhausted or must move back, when further origins may be admitted, or when a
+// report is due.
 //
-// Invariant: `refresh` is called after every change to a cursor.
+// Invariant: `refresh` is called after every change to a cursor's IDs or grant.
 
 import { type IdRange } from '../../protocol/packet.js';
 import { type Origin } from '../../rumors/origin.js';

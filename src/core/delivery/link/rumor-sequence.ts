@@ -1,7 +1,7 @@
-// The queued rumors of a `PeersterLink`. Their sequence numbers are the IDs of their origins.
+// The stream of a `PeersterLink`. See "Terms" in docs/design/link.md.
 //
-// Each checkpoint lists the sent rumors as `Span`s of consecutive IDs. Its report names the missing IDs, and only those
-// are sent again. A report also grants or refuses each origin (see `SendCause`).
+// Rumors need no sequence numbers besides their IDs. Only the IDs that a report lists as missing are sent again. A
+// report also grants or refuses each origin (see `SendCause`).
 //
 // Invariant: each unresolved span is either in `unlisted` or in the `RumorListing` of an unanswered checkpoint.
 

@@ -1,4 +1,4 @@
-// The congestion window of a `PeersterLink`, which all of its traffic shares.
+// The window of a `PeersterLink`, which its rumors and numbered packets share. See "Terms" in docs/design/link.md.
 
 import { CongestionController } from '../../peers/congestion.js';
 import type { SendSnapshot } from '../../peers/queue-limit.js';
