@@ -71,7 +71,7 @@ const SCENARIOS = {
     };
   },
 
-  /** Publishes 25 MB in messages of 8 kB across a link of 100 Mbit/s. */
+  /** Publishes 24 MB in messages of 8 kB across a link of 100 Mbit/s. */
   async burst(system) {
     useDefaultSocketBuffers();
     const [publisher, receiver] = await startCluster(system, LOOPBACK_HOSTS.slice(0, 2));
