@@ -168,7 +168,7 @@ The following table shows the worst-case memory use that traffic from other node
 
 The sizes of messages and origins are measured, and the other sizes are estimates. The table excludes memory for API
 calls. It also excludes the queued announcements of the \`tree\` strategy, which hold up to one entry per origin for each
-neighbor and are sent within \`treeUpdateInterval\`.
+neighbor and are sent within 250 ms.
 
 | Data | Source in \`src/\` | Maximum count | Bytes each | MB | MB with 1 GiB |
 | --- | --- | --: | --: | --: | --: |

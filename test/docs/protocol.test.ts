@@ -3,10 +3,19 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { MAX_REDUNDANT_RUMORS_PER_SECOND } from '../../src/core/delivery/link/neighbor-links.js';
+import {
+  INITIAL_BLOCK_TIMEOUT_MS,
+  MAX_BLOCK_TIMEOUT_MS,
+  MIN_BLOCK_TIMEOUT_MS,
+} from '../../src/core/files/request-scheduler.js';
 import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
 import { DROP_REASONS } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import { MAX_SEARCH_REPLY_BYTES, SEARCH_DEDUP_WINDOW_MS } from '../../src/core/search/search-requests.js';
+import { FULL_MATCH_THRESHOLD, INITIAL_SEARCH_BUDGET, MAX_SEARCH_BUDGET } from '../../src/core/search/searches.js';
+import { RETURN_ROUTE_TIMEOUT_MS } from '../../src/core/unicast/routing-table.js';
 import { sourcesIn } from '../architecture/sources.js';
 
 const text = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
@@ -70,7 +79,7 @@ describe('docs/reference/protocol.md', () => {
     expect(LIMITS.maxRumorId).toBe(2 ** 32 - 2);
   });
 
-  test('the specification states the current default values of the settings', () => {
+  test('the specification states the current constants and default settings', () => {
     const defaults = DEFAULT_SETTINGS;
     const formatNumber = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [
@@ -87,26 +96,26 @@ describe('docs/reference/protocol.md', () => {
         `at least ${defaults.minRetransmitTimeout} ms, and is ${defaults.initialRetransmitTimeout} ms until the first measurement`,
       ],
       ['L7', `at most ${defaults.catchUpRate} per second across all such peers`],
-      ['L8', `up to ${defaults.redundantRate} redundant copies per second`],
+      ['L8', `up to ${MAX_REDUNDANT_RUMORS_PER_SECOND} redundant copies per second`],
       ['A4', `of up to ${defaults.earlyStatusDelay} ms`],
       ['A1', `The period is ${defaults.antiEntropy / 1_000} s`],
       ['I5', `or ${defaults.idRecoveryTimeout} ms`],
       [
         'F5',
-        `between ${defaults.minBlockTimeout} ms and ${defaults.maxBlockTimeout / 1_000} s, and is ${defaults.initialBlockTimeout} ms until the first measurement`,
+        `between ${MIN_BLOCK_TIMEOUT_MS} ms and ${MAX_BLOCK_TIMEOUT_MS / 1_000} s, and is ${INITIAL_BLOCK_TIMEOUT_MS} ms until the first measurement`,
       ],
       ['F5', `for ${defaults.downloadIdleTimeout / 1_000} s`],
       ['F11', `increases to ${defaults.downloadWindow} while`],
       [
         'Q4',
-        `starts with budget ${defaults.initialSearchBudget} and repeats every second with a doubled budget, up to ${defaults.maxSearchBudget}, until it has ${defaults.searchMatchThreshold} full`,
+        `starts with budget ${INITIAL_SEARCH_BUDGET} and repeats every second with a doubled budget, up to ${MAX_SEARCH_BUDGET}, until it has ${FULL_MATCH_THRESHOLD} full`,
       ],
-      ['Q6', `within ${defaults.searchDedupWindow / 1_000} s`],
-      ['Q12', `at ${formatNumber(defaults.maxSearchReplyBytes)} bytes`],
+      ['Q6', `within ${SEARCH_DEDUP_WINDOW_MS / 1_000} s`],
+      ['Q12', `at ${formatNumber(MAX_SEARCH_REPLY_BYTES)} bytes`],
       ['Q15', `ends ${defaults.searchTimeout / 1_000} s after`],
       ['Q16', `at most ${defaults.searchRate} search requests per second`],
       ['M2', `hop limit ${defaults.hopLimit}`],
-      ['R11', `for ${defaults.returnRouteTimeout / 1_000} s after`],
+      ['R11', `for ${RETURN_ROUTE_TIMEOUT_MS / 1_000} s after`],
     ];
     expect(stated.filter(([number, words]) => !textOf(number).includes(words))).toEqual([]);
     // The specification spells these values out in words.

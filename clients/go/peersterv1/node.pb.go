@@ -501,8 +501,7 @@ type SearchEndReason int32
 const (
 	// Default value. Indicates that the field is not set.
 	SearchEndReason_SEARCH_END_REASON_UNSPECIFIED SearchEndReason = 0
-	// The search found enough full matches. The `searchMatchThreshold` setting defines the required number, which is 2 by
-	// default.
+	// The search found two full matches.
 	SearchEndReason_SEARCH_END_REASON_FOUND SearchEndReason = 1
 	// The last round of the search timed out before enough full matches were found.
 	SearchEndReason_SEARCH_END_REASON_EXHAUSTED SearchEndReason = 2

@@ -69,7 +69,7 @@ export class Delivery {
 
   /**
    * Sends a run to a peer, and queues the part that does not fit in the send window. Rumors that the peer is known to
-   * have already are sent at no more than `redundantRate`.
+   * have already are sent at no more than `MAX_REDUNDANT_RUMORS_PER_SECOND`.
    *
    * @param isNew False if the rumor is being forwarded again after a coin flip. The rumor then has a lower priority,
    *   and it counts as redundant if it came from this peer or if the peer has sent gossip since it arrived.
@@ -268,7 +268,7 @@ export class Delivery {
    * to a new peer while the node is under load, because that peer is probably missing only the current burst of rumors.
    */
   private needsCatchUp({ behindCount }: VectorComparison, hasReturned: boolean): boolean {
-    return behindCount > this.parts.settings.catchUpThreshold && (hasReturned || !this.isLoaded);
+    return behindCount > CATCH_UP_THRESHOLD && (hasReturned || !this.isLoaded);
   }
 
   /**
@@ -297,3 +297,6 @@ export class Delivery {
 
 /** Maximum number of peers that `offerToAll` offers a rumor to. */
 const MAX_OFFERED_PEERS = 64;
+
+/** Number of rumors that a peer can be missing before `catchUpRate` applies. Smaller gaps cause only a short burst. */
+const CATCH_UP_THRESHOLD = 64;

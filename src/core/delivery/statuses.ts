@@ -166,3 +166,9 @@ export function probeUnvalidatedPeer(
 
 /** Maximum size of a Status without its entries, in bytes. */
 const STATUS_HEADER_BYTES = 16;
+
+/**
+ * Minimum interval between the batches of tree entries to one neighbor (IHAVE messages in Plumtree). A shorter interval
+ * would reveal a broken tree sooner, at the cost of more packets. Links allow for it when they await an acknowledgment.
+ */
+export const TREE_UPDATE_INTERVAL_MS = 250;

@@ -32,6 +32,7 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import { Delivery, type StatusPolicy } from '../delivery/delivery.js';
+import { TREE_UPDATE_INTERVAL_MS } from '../delivery/statuses.js';
 import { type Neighbor, TreeLink } from '../peers/neighbor.js';
 import type { Peer } from '../protocol/context.js';
 import {
@@ -197,10 +198,9 @@ export class Tree implements Dissemination, StatusPolicy {
    * has stated no preference, because this node may be its only source, but not for every rumor of a burst or stream.
    */
   private pushLazily(origin: Origin, link: TreeLink): void {
-    const { context, settings } = this.parts;
     const isBurst =
       (this.delivery.isLoaded || this.branchOf(origin).isWarmedUp) &&
-      context.now - link.sentAt < settings.treeUpdateInterval;
+      this.parts.context.now - link.sentAt < TREE_UPDATE_INTERVAL_MS;
     if (link.subscriptions[origin.slot] === undefined && !isBurst && !this.delivery.isSupplied(origin.name))
       this.announcements.addUrgent(link, origin.name);
     else this.announcements.add(link, origin.name, false);

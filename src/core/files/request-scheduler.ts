@@ -275,6 +275,12 @@ const UNRESPONSIVE_AFTER_TIMEOUTS = 3;
 const NO_REQUESTS: readonly BlockRequest[] = [];
 /** Factor by which the window shrinks after a loss. It is above 0.5 because not every loss indicates congestion. */
 const LOSS_WINDOW_FACTOR = 0.7;
+/** Timeout of a block request until the round-trip time to the source has been measured. */
+export const INITIAL_BLOCK_TIMEOUT_MS = 500;
+/** Minimum timeout of a block request, which keeps jitter on fast routes from causing duplicate requests. */
+export const MIN_BLOCK_TIMEOUT_MS = 30;
+/** Limit of the backoff, so that a download resumes soon after an outage. Slower sources get their `replyTime`. */
+export const MAX_BLOCK_TIMEOUT_MS = 5_000;
 
 /**
  * The congestion control state for one source of a download. The window grows as blocks arrive and shrinks on packet
@@ -437,9 +443,9 @@ class Source {
    * the per-request `factor`.
    */
   private timeout(factor: number): number {
-    const { minBlockTimeout, initialBlockTimeout, maxBlockTimeout } = this.settings;
-    const measured = this.rtt === undefined ? initialBlockTimeout : Math.max(minBlockTimeout, this.rtt.probeTimeout);
-    return Math.max(this.replyTime, Math.min(measured * Math.max(this.backOff, factor), maxBlockTimeout));
+    const measured =
+      this.rtt === undefined ? INITIAL_BLOCK_TIMEOUT_MS : Math.max(MIN_BLOCK_TIMEOUT_MS, this.rtt.probeTimeout);
+    return Math.max(this.replyTime, Math.min(measured * Math.max(this.backOff, factor), MAX_BLOCK_TIMEOUT_MS));
   }
 
   /** Time that a reply needs according to the earlier replies, in milliseconds. No timeout is shorter. */
@@ -448,11 +454,10 @@ class Source {
   }
 
   private addRttSample(ms: number, now: number): void {
-    const { maxBlockTimeout, initialBlockTimeout } = this.settings;
-    const hasWaitedLong = this.replyTime > maxBlockTimeout;
+    const hasWaitedLong = this.replyTime > MAX_BLOCK_TIMEOUT_MS;
     this.backOff = 1;
     this.longestWait = 0;
-    (this.rtt ??= new RoundTripTime(initialBlockTimeout)).addSample(ms);
+    (this.rtt ??= new RoundTripTime(INITIAL_BLOCK_TIMEOUT_MS)).addSample(ms);
     // The long wait may have been an outage instead of a slow path.
     if (hasWaitedLong)
       for (const request of this.inflight)

@@ -132,7 +132,7 @@ export type NodeEvent =
   /** A search found a file at a node, or found that the node's chunks of the file have changed. */
   | { readonly kind: 'found'; readonly match: Match }
   /**
-   * A search reached `searchMatchThreshold` full matches (files whose chunks have all been located). This event is
+   * A search reached two full matches (files whose chunks have all been located). This event is
    * emitted at most once per search.
    */
   | { readonly kind: 'search-finished'; readonly search: number }

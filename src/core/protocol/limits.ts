@@ -120,8 +120,8 @@ export const LIMITS = {
    */
   unvalidatedGreetingRate: 64,
   /**
-   * Maximum budget with which a node forwards a search request from an unvalidated peer. The value equals the default
-   * of `maxSearchBudget`.
+   * Maximum budget with which a node forwards a search request from an unvalidated peer. The value equals the budget
+   * of the last round of an expanding-ring search.
    */
   unvalidatedSearchBudget: 32,
   /**

@@ -178,43 +178,11 @@ export const SETTING_DEFINITIONS = {
     type: 'integer',
     unit: 'datagrams/s',
     description:
-      'Maximum total rate at which a node sends missed rumors to peers that are catching up (see catchUpThreshold). ' +
+      'Maximum total rate at which a node sends missed rumors to peers that are more than 64 rumors behind. ' +
       'The limit applies only to peers without protocol extensions, such as course nodes. Other peers use congestion control. ' +
       'Higher values shorten the recovery after a restart or a partition, but leave less bandwidth for new rumors.',
     default: 400,
     min: 1,
-    max: 1_000_000,
-  },
-  redundantRate: {
-    type: 'integer',
-    unit: 'rumors/s',
-    description:
-      'Maximum total rate at which a node sends rumors to peers that are known to have them already. ' +
-      'With a higher value, the node behaves more like classic rumor mongering. ' +
-      'A lower value saves bandwidth under load.',
-    default: 10,
-    min: 1,
-    max: 1_000_000,
-  },
-  suppressionDelay: {
-    type: 'duration',
-    description:
-      'Time that a node under load waits before sending missing rumors to a peer. ' +
-      'The delay applies only if the peer has just received rumors with the same origin from other nodes. ' +
-      'Higher values prevent more duplicates, but delay recovery if the other nodes stop sending. ' +
-      'Set to 0 to disable the delay.',
-    default: 5,
-    min: 0,
-    max: 60_000,
-  },
-  catchUpThreshold: {
-    type: 'integer',
-    unit: 'rumors',
-    description:
-      'Number of rumors that a peer can be missing before catchUpRate applies to it. ' +
-      'With a higher value, larger gaps are filled at full speed, which causes larger bursts of traffic.',
-    default: 64,
-    min: 0,
     max: 1_000_000,
   },
   minStatusReplyInterval: {
@@ -412,16 +380,6 @@ export const SETTING_DEFINITIONS = {
     min: 1_000,
     max: 31_536_000_000,
   },
-  returnRouteTimeout: {
-    type: 'duration',
-    description:
-      'Time that a return route must be idle before its next hop can change. ' +
-      'A return route is learned from the incoming packets of a node that has not published any rumors. ' +
-      'With a lower value, routes adapt to topology changes sooner, but are easier to hijack with forged packets.',
-    default: 10_000,
-    min: 0,
-    max: 3_600_000,
-  },
   downloadWindow: {
     type: 'integer',
     unit: 'blocks',
@@ -433,35 +391,6 @@ export const SETTING_DEFINITIONS = {
     default: 32,
     min: 1,
     max: 1_024,
-  },
-  initialBlockTimeout: {
-    type: 'duration',
-    description:
-      'Initial timeout for a block request, used until the round-trip time to the source has been measured. ' +
-      'Lower values speed up recovery from early packet loss, but cause duplicate requests on slow routes.',
-    default: 500,
-    min: 1,
-    max: 60_000,
-  },
-  minBlockTimeout: {
-    type: 'duration',
-    description:
-      'Minimum timeout for a block request. ' +
-      'The actual timeout adapts to the measured round-trip time. ' +
-      'Lower values speed up recovery from packet loss on fast routes, but cause duplicate requests if the delay varies.',
-    default: 30,
-    min: 1,
-    max: 60_000,
-  },
-  maxBlockTimeout: {
-    type: 'duration',
-    description:
-      'Maximum timeout for a block request, unless the replies from the source have needed longer. ' +
-      'The timeout grows up to this value after repeated losses. ' +
-      'With a lower value, downloads resume sooner after an outage, but unresponsive sources receive more requests.',
-    default: 5_000,
-    min: 1,
-    max: 3_600_000,
   },
   downloadIdleTimeout: {
     type: 'duration',
@@ -495,37 +424,6 @@ export const SETTING_DEFINITIONS = {
     min: 0,
     max: 3_600_000,
   },
-  initialSearchBudget: {
-    type: 'integer',
-    unit: 'nodes',
-    description:
-      'Number of nodes to query in the first round of a search that has no explicit budget. ' +
-      'This number doubles in each subsequent round. ' +
-      'With a higher value, searches find distant files sooner, but query more nodes than necessary for nearby files.',
-    default: 2,
-    min: 1,
-    max: 1_000_000,
-  },
-  maxSearchBudget: {
-    type: 'integer',
-    unit: 'nodes',
-    description:
-      'Number of nodes to query in the last round of a search that has no explicit budget. ' +
-      'Higher values let searches reach more distant files, but make unsuccessful searches slower and more expensive.',
-    default: 32,
-    min: 1,
-    max: 1_000_000,
-  },
-  searchInterval: {
-    type: 'duration',
-    description:
-      'Interval between the rounds of a search. ' +
-      'Lower values widen the search sooner. ' +
-      'Keep this value above the searchDedupWindow of other nodes, or they will drop the next round as a duplicate.',
-    default: 1_000,
-    min: 1,
-    max: 3_600_000,
-  },
   searchTimeout: {
     type: 'duration',
     description:
@@ -534,38 +432,6 @@ export const SETTING_DEFINITIONS = {
     default: 2_000,
     min: 1,
     max: 3_600_000,
-  },
-  searchMatchThreshold: {
-    type: 'integer',
-    unit: 'full matches',
-    description:
-      'Number of full matches after which a search ends. ' +
-      'A full match is a file for which every chunk has been located. ' +
-      'With a higher value, searches return more results but take more rounds.',
-    default: 2,
-    min: 1,
-    max: 1_000_000,
-  },
-  searchDedupWindow: {
-    type: 'duration',
-    description:
-      'Time window for detecting duplicate search requests. ' +
-      'Within this window, a node drops requests that have the same origin and keywords as an earlier request. ' +
-      'Higher values suppress more duplicates. ' +
-      'If the value exceeds the searchInterval of other nodes, later rounds of their searches are dropped too.',
-    default: 500,
-    min: 0,
-    max: 3_600_000,
-  },
-  maxSearchReplyBytes: {
-    type: 'size',
-    description:
-      'Maximum size of a search reply. ' +
-      'Results that do not fit are split across several replies. ' +
-      'A higher value reduces the number of packets, but large datagrams are more likely to be fragmented and lost.',
-    default: 8_000,
-    min: 64,
-    max: 65_000,
   },
   searchRate: {
     type: 'integer',
@@ -576,16 +442,6 @@ export const SETTING_DEFINITIONS = {
     default: 200,
     min: 1,
     max: 1_000_000,
-  },
-  treeUpdateInterval: {
-    type: 'duration',
-    description:
-      'Minimum interval between announcements that tell a neighbor which rumors a node has (IHAVE messages in Plumtree). ' +
-      'With a lower value, nodes detect a broken tree sooner, but send more control packets.',
-    default: 250,
-    min: 1,
-    max: 60_000,
-    strategy: 'tree',
   },
   treeGraftTimeout: {
     type: 'duration',

@@ -15,11 +15,16 @@ import { type SearchRequest, type SearchResult, searchReply, searchRequest, sear
 import type { Random } from '../protocol/random.js';
 import { utf8Length } from '../protocol/utf8.js';
 
+/** Time during which a request with the same origin and keywords is a duplicate (Q6). */
+export const SEARCH_DEDUP_WINDOW_MS = 500;
+/** Size at which results are split across several replies, because large datagrams are more likely to be lost. */
+export const MAX_SEARCH_REPLY_BYTES = 8_000;
+
 /**
  * Replies to search requests with this node's matching files, and forwards the requests whether or not a file matches.
  */
 export class SearchRequestHandler {
-  private readonly recentRequests: RecentRequests;
+  private readonly recentRequests = new RecentRequests();
   private readonly rateLimiter: RateLimiter;
 
   constructor(
@@ -28,7 +33,6 @@ export class SearchRequestHandler {
     private readonly flood: SearchFlooder,
     private readonly files: SearchableFiles,
   ) {
-    this.recentRequests = new RecentRequests(parts.settings.searchDedupWindow);
     this.rateLimiter = new RateLimiter(parts.settings.searchRate, parts.settings.searchRate);
   }
 
@@ -51,10 +55,10 @@ export class SearchRequestHandler {
   }
 
   private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
-    const { hopLimit, maxSearchReplyBytes } = this.parts.settings;
+    const { hopLimit } = this.parts.settings;
     // The amplification limit may cap the reply size. Use only half of the allowance for results, because the reply
     // also contains the names of both nodes.
-    const bytes = Math.min(maxSearchReplyBytes, this.parts.peers.sendBudgetFor(from) / 2);
+    const bytes = Math.min(MAX_SEARCH_REPLY_BYTES, this.parts.peers.sendBudgetFor(from) / 2);
     if (keywords.length > LIMITS.searchKeywords) this.parts.context.outbox.onLimit?.('searchKeywords');
     let count = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
@@ -210,9 +214,6 @@ class RecentRequests {
   /** Time at which each request was accepted, in milliseconds, keyed by fingerprint. The oldest request comes first. */
   private readonly acceptedAt = new Map<number, number>();
 
-  /** @param windowMs Time during which a request with the same origin and keywords is a duplicate, in milliseconds. */
-  constructor(private readonly windowMs: number) {}
-
   /**
    * Returns whether a request is a duplicate, and records the request if it is not. Duplicates do not extend the
    * window.
@@ -220,11 +221,11 @@ class RecentRequests {
   isDuplicate({ origin, keywords }: SearchRequest, now: number): boolean {
     const key = fingerprint([origin, ...keywords].join('\0'));
     const before = this.acceptedAt.get(key);
-    if (before !== undefined && now - before < this.windowMs) return true;
+    if (before !== undefined && now - before < SEARCH_DEDUP_WINDOW_MS) return true;
     this.acceptedAt.delete(key);
     this.acceptedAt.set(key, now);
     for (const [oldest, at] of this.acceptedAt) {
-      if (now - at < this.windowMs && this.acceptedAt.size <= LIMITS.recentSearchRequests) break;
+      if (now - at < SEARCH_DEDUP_WINDOW_MS && this.acceptedAt.size <= LIMITS.recentSearchRequests) break;
       this.acceptedAt.delete(oldest);
     }
     return false;

@@ -1,5 +1,5 @@
 // The searches that this node starts (docs/reference/protocol.md, Q). A search without a fixed budget is an
-// expanding-ring search: the budget doubles each round until there are enough full matches or `maxSearchBudget` is
+// expanding-ring search: the budget doubles each round until there are enough full matches or `MAX_SEARCH_BUDGET` is
 // reached.
 //
 // `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
@@ -15,6 +15,17 @@ import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import { utf8Length } from '../protocol/utf8.js';
 import { keywordBytes, matchesSearch, type SearchFlooder } from './search-requests.js';
+
+// The EPFL course (CS-438) specifies the following four values (Q4).
+
+/** Number of nodes that the first round of an expanding-ring search queries. */
+export const INITIAL_SEARCH_BUDGET = 2;
+/** Number of nodes that the last round of an expanding-ring search queries. */
+export const MAX_SEARCH_BUDGET = 32;
+/** Interval between rounds. It must exceed `SEARCH_DEDUP_WINDOW_MS`, or other nodes would drop the next round. */
+const SEARCH_INTERVAL_MS = 1_000;
+/** Number of full matches (files whose chunks have all been located) after which a search ends. */
+export const FULL_MATCH_THRESHOLD = 2;
 
 /**
  * Runs the searches that this node starts. It sends each request, repeats it with a larger budget if necessary, and
@@ -42,12 +53,7 @@ export class SearchManager implements Timer {
     const nonEmpty = keywords.filter((keyword) => keyword !== '');
     checkQuery(nonEmpty, budget);
     this.ensureCapacity();
-    const search = new Search(
-      ++this.lastId,
-      nonEmpty,
-      budget === 0 ? undefined : budget,
-      this.settings.initialSearchBudget,
-    );
+    const search = new Search(++this.lastId, nonEmpty, budget === 0 ? undefined : budget);
     this.searches = [...this.searches, search];
     this.sendRound(search);
     this.rearm();
@@ -107,11 +113,10 @@ export class SearchManager implements Timer {
    * for `searchTimeout`, because those replies travel the farthest.
    */
   private sendRound(search: Search): void {
-    const { searchInterval, maxSearchBudget, searchTimeout } = this.settings;
     const budget = search.nextBudget;
-    const isLast = search.budget !== undefined || budget >= maxSearchBudget;
-    search.nextBudget = isLast ? 0 : Math.min(2 * budget, maxSearchBudget);
-    search.dueAt = this.context.now + (isLast ? searchTimeout : searchInterval);
+    const isLast = search.budget !== undefined || budget >= MAX_SEARCH_BUDGET;
+    search.nextBudget = isLast ? 0 : Math.min(2 * budget, MAX_SEARCH_BUDGET);
+    search.dueAt = this.context.now + (isLast ? this.settings.searchTimeout : SEARCH_INTERVAL_MS);
     this.flood.send(searchRequest(this.context.name, budget, search.keywords), undefined);
   }
 
@@ -141,11 +146,11 @@ export class SearchManager implements Timer {
   }
 
   /**
-   * Emits `search-finished` the first time that a search reaches `searchMatchThreshold`, even if the search has already
+   * Emits `search-finished` the first time that a search reaches `FULL_MATCH_THRESHOLD`, even if the search has already
    * ended.
    */
   private checkFinished(search: Search): void {
-    if (search.isFinished || search.fullMatchCount < this.settings.searchMatchThreshold) return;
+    if (search.isFinished || search.fullMatchCount < FULL_MATCH_THRESHOLD) return;
     search.isFinished = true;
     if (this.context.outbox.wants('search-finished'))
       this.context.outbox.emit({ kind: 'search-finished', search: search.id });
@@ -212,7 +217,7 @@ export class Search {
   /** Why the search ended, or undefined while the search is running. */
   endReason: SearchEndReason | undefined;
   /**
-   * Whether the search has found enough complete files (`searchMatchThreshold`). Late replies can make this true after
+   * Whether the search has found enough complete files (`FULL_MATCH_THRESHOLD`). Late replies can make this true after
    * the search has ended.
    */
   isFinished = false;
@@ -239,9 +244,8 @@ export class Search {
     readonly keywords: readonly string[],
     /** Number of nodes to query, as specified by the user, or undefined if the search widens automatically. */
     readonly budget: number | undefined,
-    firstBudget: number,
   ) {
-    this.nextBudget = budget ?? firstBudget;
+    this.nextBudget = budget ?? INITIAL_SEARCH_BUDGET;
   }
 
   get fullMatchCount(): number {

@@ -27,6 +27,9 @@ import type { Rumor } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 
+/** Idle time after which a return route may move to another neighbor. Forged packets cannot divert a route in use. */
+export const RETURN_ROUTE_TIMEOUT_MS = 10_000;
+
 /** The route to one destination. `Origin` implements this interface, so routes need no separate objects. */
 interface RoutingEntry {
   readonly name: string;
@@ -129,7 +132,7 @@ export class RoutingTable {
    */
   learnReturnRoute(origin: string, from: Peer): void {
     if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
-    this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.settings.returnRouteTimeout);
+    this.returnRoutes ??= new ReturnRoutes(this.neighbors);
     this.returnRoutes.learn(origin, from, this.context.now);
   }
 
@@ -230,11 +233,7 @@ interface ReturnRoute {
 class ReturnRoutes {
   private readonly routes = new Map<string, ReturnRoute>();
 
-  /** @param idleTimeoutMs Idle time after which a route may move to another neighbor, in milliseconds. */
-  constructor(
-    private readonly neighbors: NeighborSet,
-    private readonly idleTimeoutMs: number,
-  ) {}
+  constructor(private readonly neighbors: NeighborSet) {}
 
   get destinations(): Iterable<string> {
     return this.routes.keys();
@@ -246,7 +245,7 @@ class ReturnRoutes {
   learn(origin: string, from: Peer, now: number): void {
     const route = this.routes.get(origin);
     if (route === undefined) return this.add(origin, { nextHop: from, lastSeenAt: now });
-    const isInUse = now - route.lastSeenAt <= this.idleTimeoutMs && this.neighbors.has(route.nextHop);
+    const isInUse = now - route.lastSeenAt <= RETURN_ROUTE_TIMEOUT_MS && this.neighbors.has(route.nextHop);
     if (route.nextHop !== from && isInUse) return;
     route.nextHop = from;
     route.lastSeenAt = now;

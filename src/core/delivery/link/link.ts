@@ -26,6 +26,12 @@ const NEVER = Number.NEGATIVE_INFINITY;
 /** Number of unacknowledged rumors at which a link counts as busy. */
 const BUSY_THRESHOLD = 4;
 
+/**
+ * Time for which a node under load withholds an origin's rumors from a peer that has just received some from other
+ * nodes. A longer delay would prevent more duplicates, but slow the recovery if the other nodes stop sending.
+ */
+const SUPPRESSION_DELAY_MS = 5;
+
 /** Number of origin slots above which `prune` discards what is known about idle origins. */
 const MAX_RETAINED_ORIGINS = 64;
 
@@ -339,7 +345,7 @@ export abstract class Link {
   protected isServedByOthers(origin: Origin): boolean {
     const servedAt = this.servedByOthersAt[origin.slot];
     if (servedAt === undefined) return false;
-    return this.parts.context.now - servedAt < this.parts.settings.suppressionDelay && this.host.isLoaded;
+    return this.parts.context.now - servedAt < SUPPRESSION_DELAY_MS && this.host.isLoaded;
   }
 
   // Acknowledgments.

@@ -128,7 +128,7 @@ export class NeighborLinks implements LinkHost, Timer {
 
   allowsRedundant(): boolean {
     const { now } = this.parts.context;
-    this.redundantPacer ??= new Pacer(this.parts.settings.redundantRate, 250);
+    this.redundantPacer ??= new Pacer(MAX_REDUNDANT_RUMORS_PER_SECOND, 250);
     if (!this.redundantPacer.isReady(now)) return false;
     this.redundantPacer.spend(now, 1);
     return true;
@@ -148,3 +148,9 @@ const IDLE_TIMEOUT_MS = 5_000;
  * anti-entropy may send additional Statuses to the peer.
  */
 const SILENT_IDLE_TIMEOUT_MS = 60_000;
+
+/**
+ * Maximum total rate of rumors to peers that are known to have them already. A quiet node thus behaves like classic
+ * rumor mongering, and a node under load saves bandwidth.
+ */
+export const MAX_REDUNDANT_RUMORS_PER_SECOND = 10;

@@ -31,7 +31,7 @@ import { lastOf, type RumorRun } from '../../protocol/rumor-run.js';
 import type { Timer } from '../../protocol/timers.js';
 import type { Origin } from '../../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../../rumors/version-vector.js';
-import { type Gap, MAX_CHEAP_STATUS_BYTES, sendableRange } from '../statuses.js';
+import { type Gap, MAX_CHEAP_STATUS_BYTES, sendableRange, TREE_UPDATE_INTERVAL_MS } from '../statuses.js';
 import type { VectorComparison } from '../vector-comparison.js';
 import { type GapFilter, Link, type ProgressQuery, rumorSize } from './link.js';
 import { isRecordReport, PacketSequence, queueKindOf } from './packet-sequence.js';
@@ -459,7 +459,7 @@ export class PeersterLink extends Link implements Timer {
     if (!(this.isBusy || mayBeSlow || this.neighbor.is(NeighborFlag.linked))) return Number.POSITIVE_INFINITY;
     const ackDelay = this.host.listener.ackDelayOf?.(this.peer) ?? 0;
     // Without load, a tree entry also waits for the neighbor's next batch.
-    const batchDelay = ackDelay > 0 && !this.host.isLoaded ? this.parts.settings.treeUpdateInterval : 0;
+    const batchDelay = ackDelay > 0 && !this.host.isLoaded ? TREE_UPDATE_INTERVAL_MS : 0;
     const askedAt = this.traffic?.unanswered.at(-1)?.sentAt ?? this.traffic?.activeAt ?? sentAt;
     return Math.max(askedAt, sentAt) + this.probeTimeout + Math.max(ackDelay, batchDelay);
   }

@@ -2,6 +2,7 @@
 // ../tree.ts.
 
 import type { NodeComponents } from '../../delivery/components.js';
+import { TREE_UPDATE_INTERVAL_MS } from '../../delivery/statuses.js';
 import type { TreeLink } from '../../peers/neighbor.js';
 import { type TreeEntry, treeStatus } from '../../protocol/packet.js';
 import type { Timer } from '../../protocol/timers.js';
@@ -28,10 +29,9 @@ export class Announcements implements Timer {
    * it acknowledges a rumor. `cancel` does not remove such entries.
    */
   add(link: TreeLink, origin: string, isAwaited: boolean): void {
-    const { context, settings } = this.parts;
     link.batch ??= new Map();
     if (isAwaited || !link.batch.has(origin)) link.batch.set(origin, isAwaited);
-    this.sendBy(link, Math.max(context.now + TREE_ACK_DELAY_MS, link.sentAt + settings.treeUpdateInterval));
+    this.sendBy(link, Math.max(this.parts.context.now + TREE_ACK_DELAY_MS, link.sentAt + TREE_UPDATE_INTERVAL_MS));
   }
 
   /** Queues a tree entry and sends the neighbor's whole batch at the end of this event-loop iteration. */

@@ -474,10 +474,7 @@ export function memberChangeReasonToJSON(object: MemberChangeReason): string {
 export enum SearchEndReason {
   /** SEARCH_END_REASON_UNSPECIFIED - Default value. Indicates that the field is not set. */
   SEARCH_END_REASON_UNSPECIFIED = 0,
-  /**
-   * SEARCH_END_REASON_FOUND - The search found enough full matches. The `searchMatchThreshold` setting defines the required number, which is 2 by
-   * default.
-   */
+  /** SEARCH_END_REASON_FOUND - The search found two full matches. */
   SEARCH_END_REASON_FOUND = 1,
   /** SEARCH_END_REASON_EXHAUSTED - The last round of the search timed out before enough full matches were found. */
   SEARCH_END_REASON_EXHAUSTED = 2,

@@ -316,9 +316,7 @@ class _SearchEndReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper
     SEARCH_END_REASON_UNSPECIFIED: _SearchEndReason.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     SEARCH_END_REASON_FOUND: _SearchEndReason.ValueType  # 1
-    """The search found enough full matches. The `searchMatchThreshold` setting defines the required number, which is 2 by
-    default.
-    """
+    """The search found two full matches."""
     SEARCH_END_REASON_EXHAUSTED: _SearchEndReason.ValueType  # 2
     """The last round of the search timed out before enough full matches were found."""
     SEARCH_END_REASON_CANCELED: _SearchEndReason.ValueType  # 3
@@ -330,9 +328,7 @@ class SearchEndReason(_SearchEndReason, metaclass=_SearchEndReasonEnumTypeWrappe
 SEARCH_END_REASON_UNSPECIFIED: SearchEndReason.ValueType  # 0
 """Default value. Indicates that the field is not set."""
 SEARCH_END_REASON_FOUND: SearchEndReason.ValueType  # 1
-"""The search found enough full matches. The `searchMatchThreshold` setting defines the required number, which is 2 by
-default.
-"""
+"""The search found two full matches."""
 SEARCH_END_REASON_EXHAUSTED: SearchEndReason.ValueType  # 2
 """The last round of the search timed out before enough full matches were found."""
 SEARCH_END_REASON_CANCELED: SearchEndReason.ValueType  # 3

@@ -3711,8 +3711,7 @@ export enum SearchEndReason {
   UNSPECIFIED = 0,
 
   /**
-   * The search found enough full matches. The `searchMatchThreshold` setting defines the required number, which is 2 by
-   * default.
+   * The search found two full matches.
    *
    * @generated from enum value: SEARCH_END_REASON_FOUND = 1;
    */
