@@ -28,8 +28,6 @@ export const GOSSIP_SCHEMA = {
     31: ['path_probe', 'PathProbe'],
   },
   MemberUpdate: {
-    1: ['id', 'uint32'],
-    2: ['ack', 'uint32'],
     3: ['records', 'MemberRecord'],
     4: ['summary', 'numbers'],
   },
@@ -108,14 +106,8 @@ export const GOSSIP_SCHEMA = {
     22: ['name', 'text'],
     23: ['wants_name', 'bool'],
     30: ['history', 'History'],
-    35: ['receipt', 'Receipt'],
-  },
-  Receipt: {
-    1: ['ranges', 'MessageRange'],
-    2: ['holder', 'text'],
   },
   MessageRange: {
-    1: ['origin', 'text'],
     2: ['first_id', 'uint32'],
     3: ['last_id', 'uint32'],
     4: ['digest', 'uint53'],

@@ -204,7 +204,6 @@ function statusMessageOf(packet: AnyStatusPacket): StatusPacket {
     ...(content.kind === 'pollReply' && { response: 1 }),
     ...(packet.kind === 'introduction' && { name: packet.name, wantsName: packet.wantsName || undefined }),
     fingerprints: content.kind === 'fingerprints' ? fingerprintsOf(content) : undefined,
-    receipt: undefined,
     history: content.kind === 'history' ? historyOf(content) : undefined,
   };
 }

@@ -156,14 +156,6 @@ export interface GossipPacket {
  * docs/reference/protocol.md.
  */
 export interface MemberUpdate {
-  /** Unused. `GossipPacket.sequence` numbers the packet. */
-  id?:
-    | number
-    | undefined;
-  /** Unused. A checkpoint report acknowledges the packet. */
-  ack?:
-    | number
-    | undefined;
   /** Records that the receiver may be missing. */
   records: MemberRecord[];
   /** The hash of the sender's live records in each of 128 equal ranges of epochs. Empty if the packet has no summary. */
@@ -464,27 +456,11 @@ export interface StatusPacket {
    * A request or reply about the rumors that a node still has. If this field is set, the Status covers no origins. Sent
    * only to peers that have announced the history capability. This field is a Peerster extension.
    */
-  history:
-    | History
-    | undefined;
-  /** Unused. Nodes ignore this field, and confirm messages in `Checkpoint.progress`. */
-  receipt: Receipt | undefined;
+  history: History | undefined;
 }
 
-/** The type of the unused field `StatusPacket.receipt`. */
-export interface Receipt {
-  /** The messages, in at most 16 ranges. */
-  ranges: MessageRange[];
-  /** The name of the node that has stored the messages. Omitted in a request. */
-  holder?: string | undefined;
-}
-
-/** Consecutive messages of one origin. */
+/** Consecutive messages of the origin that the enclosing ProgressEntry names. */
 export interface MessageRange {
-  /** The origin of the messages. Omitted in a ProgressEntry. */
-  origin?:
-    | string
-    | undefined;
   /** The ID of the first message. */
   firstId?:
     | number
@@ -1566,17 +1542,11 @@ export const GossipPacket: MessageFns<GossipPacket> = {
 };
 
 function createBaseMemberUpdate(): MemberUpdate {
-  return { id: undefined, ack: undefined, records: [], summary: [] };
+  return { records: [], summary: [] };
 }
 
 export const MemberUpdate: MessageFns<MemberUpdate> = {
   encode(message: MemberUpdate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== undefined) {
-      writer.uint32(8).uint32(message.id);
-    }
-    if (message.ack !== undefined) {
-      writer.uint32(16).uint32(message.ack);
-    }
     for (const v of message.records) {
       MemberRecord.encode(v!, writer.uint32(26).fork()).join();
     }
@@ -1603,22 +1573,6 @@ export const MemberUpdate: MessageFns<MemberUpdate> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.id = reader.uint32();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.ack = reader.uint32();
-            continue;
-          }
           case 3: {
             if (tag !== 26) {
               break;
@@ -1659,8 +1613,6 @@ export const MemberUpdate: MessageFns<MemberUpdate> = {
 
   fromJSON(object: any): MemberUpdate {
     return {
-      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
-      ack: isSet(object.ack) ? globalThis.Number(object.ack) : undefined,
       records: globalThis.Array.isArray(object?.records)
         ? object.records.map((e: any) => MemberRecord.fromJSON(e))
         : [],
@@ -1670,12 +1622,6 @@ export const MemberUpdate: MessageFns<MemberUpdate> = {
 
   toJSON(message: MemberUpdate): unknown {
     const obj: any = {};
-    if (message.id !== undefined) {
-      obj.id = Math.round(message.id);
-    }
-    if (message.ack !== undefined) {
-      obj.ack = Math.round(message.ack);
-    }
     if (message.records?.length) {
       obj.records = message.records.map((e) => MemberRecord.toJSON(e));
     }
@@ -1690,8 +1636,6 @@ export const MemberUpdate: MessageFns<MemberUpdate> = {
   },
   fromPartial(object: DeepPartial<MemberUpdate>): MemberUpdate {
     const message = createBaseMemberUpdate();
-    message.id = object.id ?? undefined;
-    message.ack = object.ack ?? undefined;
     message.records = object.records?.map((e) => MemberRecord.fromPartial(e)) || [];
     message.summary = object.summary?.map((e) => e) || [];
     return message;
@@ -3033,7 +2977,6 @@ function createBaseStatusPacket(): StatusPacket {
     name: undefined,
     wantsName: undefined,
     history: undefined,
-    receipt: undefined,
   };
 }
 
@@ -3071,9 +3014,6 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     }
     if (message.history !== undefined) {
       History.encode(message.history, writer.uint32(242).fork()).join();
-    }
-    if (message.receipt !== undefined) {
-      Receipt.encode(message.receipt, writer.uint32(282).fork()).join();
     }
     return writer;
   },
@@ -3179,14 +3119,6 @@ export const StatusPacket: MessageFns<StatusPacket> = {
             message.history = History.decode(reader, reader.uint32());
             continue;
           }
-          case 35: {
-            if (tag !== 282) {
-              break;
-            }
-
-            message.receipt = Receipt.decode(reader, reader.uint32());
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3216,7 +3148,6 @@ export const StatusPacket: MessageFns<StatusPacket> = {
         ? globalThis.Boolean(object.wants_name)
         : undefined,
       history: isSet(object.history) ? History.fromJSON(object.history) : undefined,
-      receipt: isSet(object.receipt) ? Receipt.fromJSON(object.receipt) : undefined,
     };
   },
 
@@ -3255,9 +3186,6 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     if (message.history !== undefined) {
       obj.history = History.toJSON(message.history);
     }
-    if (message.receipt !== undefined) {
-      obj.receipt = Receipt.toJSON(message.receipt);
-    }
     return obj;
   },
 
@@ -3283,107 +3211,16 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     message.history = (object.history !== undefined && object.history !== null)
       ? History.fromPartial(object.history)
       : undefined;
-    message.receipt = (object.receipt !== undefined && object.receipt !== null)
-      ? Receipt.fromPartial(object.receipt)
-      : undefined;
-    return message;
-  },
-};
-
-function createBaseReceipt(): Receipt {
-  return { ranges: [], holder: undefined };
-}
-
-export const Receipt: MessageFns<Receipt> = {
-  encode(message: Receipt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.ranges) {
-      MessageRange.encode(v!, writer.uint32(10).fork()).join();
-    }
-    if (message.holder !== undefined) {
-      writer.uint32(18).string(message.holder);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): Receipt {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseReceipt();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.ranges.push(MessageRange.decode(reader, reader.uint32()));
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.holder = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): Receipt {
-    return {
-      ranges: globalThis.Array.isArray(object?.ranges) ? object.ranges.map((e: any) => MessageRange.fromJSON(e)) : [],
-      holder: isSet(object.holder) ? globalThis.String(object.holder) : undefined,
-    };
-  },
-
-  toJSON(message: Receipt): unknown {
-    const obj: any = {};
-    if (message.ranges?.length) {
-      obj.ranges = message.ranges.map((e) => MessageRange.toJSON(e));
-    }
-    if (message.holder !== undefined) {
-      obj.holder = message.holder;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<Receipt>): Receipt {
-    return Receipt.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<Receipt>): Receipt {
-    const message = createBaseReceipt();
-    message.ranges = object.ranges?.map((e) => MessageRange.fromPartial(e)) || [];
-    message.holder = object.holder ?? undefined;
     return message;
   },
 };
 
 function createBaseMessageRange(): MessageRange {
-  return { origin: undefined, firstId: undefined, lastId: undefined, digest: undefined };
+  return { firstId: undefined, lastId: undefined, digest: undefined };
 }
 
 export const MessageRange: MessageFns<MessageRange> = {
   encode(message: MessageRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.origin !== undefined) {
-      writer.uint32(10).string(message.origin);
-    }
     if (message.firstId !== undefined) {
       writer.uint32(16).uint32(message.firstId);
     }
@@ -3412,14 +3249,6 @@ export const MessageRange: MessageFns<MessageRange> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.origin = reader.string();
-            continue;
-          }
           case 2: {
             if (tag !== 16) {
               break;
@@ -3458,7 +3287,6 @@ export const MessageRange: MessageFns<MessageRange> = {
 
   fromJSON(object: any): MessageRange {
     return {
-      origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
       firstId: isSet(object.firstId)
         ? globalThis.Number(object.firstId)
         : isSet(object.first_id)
@@ -3475,9 +3303,6 @@ export const MessageRange: MessageFns<MessageRange> = {
 
   toJSON(message: MessageRange): unknown {
     const obj: any = {};
-    if (message.origin !== undefined) {
-      obj.origin = message.origin;
-    }
     if (message.firstId !== undefined) {
       obj.firstId = Math.round(message.firstId);
     }
@@ -3495,7 +3320,6 @@ export const MessageRange: MessageFns<MessageRange> = {
   },
   fromPartial(object: DeepPartial<MessageRange>): MessageRange {
     const message = createBaseMessageRange();
-    message.origin = object.origin ?? undefined;
     message.firstId = object.firstId ?? undefined;
     message.lastId = object.lastId ?? undefined;
     message.digest = (object.digest !== undefined && object.digest !== null) ? BigInt(object.digest) : undefined;
