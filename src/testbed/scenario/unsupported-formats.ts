@@ -1,63 +1,45 @@
 // Detects well-known graph and trace formats that Peerster does not support.
 //
-// The error message names the format and, if possible, includes a line of Python that converts the file. Formats that
-// have no signature are detected heuristically, because they would otherwise be silently misread as a different graph
-// or as the wrong numbers.
+// The error names the detected format and lists the supported formats. Formats that have no signature are detected
+// heuristically, because they would otherwise be silently misread as a different graph or as the wrong numbers.
 import { invalidRequest, type PeersterError } from '../../core/protocol/errors.js';
 import { type AddNote, lineError, parseRows, type TextRow } from './text-rows.js';
 
 /** Number of leading characters that are examined to detect a file format. */
 export const FORMAT_DETECTION_LENGTH = 4_096;
 
-/**
- * A file format's signature, its name, and optional Python code that reads it. For graphs, the code is an argument for
- * `networkx.Graph`. For traces, the code prints the converted lines.
- */
-type FormatSignature = readonly [begin: RegExp, name: string, python?: string];
+const SUPPORTED_GRAPH_FORMATS = 'GraphML, GML, an edge list or an adjacency list';
+
+/** A pattern that matches near the start of a file, and the name of the file's format. */
+type FormatSignature = readonly [pattern: RegExp, name: string];
 
 const GRAPH_FORMATS: readonly FormatSignature[] = [
-  [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT', 'nx.to_dict_of_lists(nx.nx_pydot.read_dot("FILE"))'],
+  [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT'],
   [/^\s*[{[]/, 'JSON'],
-  [/^[ \t]*\*(?:vertices|network)/im, 'Pajek', 'nx.read_pajek("FILE")'],
-  [/^\s*%%MatrixMarket/i, 'Matrix Market', 'nx.from_scipy_sparse_array(scipy.io.mmread("FILE"))'],
-  [/^p (?:edge|col|sp) \d/m, 'DIMACS', 'line.split()[1:3] for line in open("FILE") if line[0] in "ea"'],
-  [/<gexf\b/, 'GEXF', 'nx.to_dict_of_lists(nx.read_gexf("FILE", relabel=True))'],
-  [/^\s*LEDA\.GRAPH/, 'LEDA', 'nx.read_leda("FILE")'],
-  [/^>>graph6<</, 'graph6', 'nx.read_graph6("FILE")'],
-  [/^>>sparse6<</, 'sparse6', 'nx.read_sparse6("FILE")'],
-  [/^(?:#.*\n)*\S+ \d+\r?\n\S+ \{/, 'multiline adjacency list', 'nx.read_multiline_adjlist("FILE")'],
+  [/^[ \t]*\*(?:vertices|network)/im, 'Pajek'],
+  [/^\s*%%MatrixMarket/i, 'Matrix Market'],
+  [/^p (?:edge|col|sp) \d/m, 'DIMACS'],
+  [/<gexf\b/, 'GEXF'],
+  [/^\s*LEDA\.GRAPH/, 'LEDA'],
+  [/^>>graph6<</, 'graph6'],
+  [/^>>sparse6<</, 'sparse6'],
+  [/^(?:#.*\n)*\S+ \d+\r?\n\S+ \{/, 'multiline adjacency list'],
   [/^\s*nodedef\s*>/i, 'GDF'],
   [/^\s*dl\s+n\s*=/i, 'DL'],
 ];
 
-const METIS =
-  '{str(node): line.split() for node, line in enumerate(line for line in open("FILE") if line[0] != "%") if node}';
-
-const LGL =
-  '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("#")[1:])}';
-
 /** Throws INVALID_REQUEST if the text starts with the signature of an unsupported graph format. */
 export function checkGraphFormat(text: string): void {
+  checkSignatures(text, GRAPH_FORMATS, SUPPORTED_GRAPH_FORMATS);
+}
+
+function checkSignatures(text: string, signatures: readonly FormatSignature[], supported: string): void {
   const head = text.slice(0, FORMAT_DETECTION_LENGTH);
-  const [, name, python] = GRAPH_FORMATS.find(([begin]) => begin.test(head)) ?? [];
-  // Do not suggest a Python conversion here, because NetworkX reads only the first neighbor in each Pajek list.
-  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw unsupportedGraphError(name);
-  if (name !== undefined) throw unsupportedGraphError(name, python);
+  for (const [pattern, name] of signatures) if (pattern.test(head)) throw unsupportedFormatError(name, supported);
 }
 
-function unsupportedGraphError(name: string, python?: string): PeersterError {
-  const modules = ['networkx as nx', ...['pandas', 'scipy.io'].filter((module) => python?.includes(`${module}.`))];
-  return unsupportedFormatError(
-    name,
-    'convert the graph to GraphML, GML or an edge list',
-    python && `import ${modules.join(', ')}; nx.write_graphml(nx.Graph(${python}), "graph.graphml")`,
-  );
-}
-
-function unsupportedFormatError(name: string, advice: string, python?: string): PeersterError {
-  return invalidRequest(
-    `unsupported file format: ${name}; ${advice}${python === undefined ? '' : `, for example with this Python code: ${python}`}`,
-  );
+function unsupportedFormatError(name: string, supported = SUPPORTED_GRAPH_FORMATS): PeersterError {
+  return invalidRequest(`unsupported file format: ${name}; convert the file to ${supported}`);
 }
 
 /**
@@ -83,9 +65,9 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
       `"${list.text}" has several names in one column; write one link per line, for example "n1 n2"`,
     );
   checkColons(rows);
-  if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw unsupportedGraphError('YAML');
-  checkContacts(rows);
-  if (isTgf(text)) throw unsupportedGraphError('TGF');
+  if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw unsupportedFormatError('YAML');
+  checkContacts(rows, SUPPORTED_GRAPH_FORMATS);
+  if (isTgf(text)) throw unsupportedFormatError('TGF');
   checkLgl(text, rows, addNote);
   checkCounts(first, others, addNote);
 }
@@ -145,9 +127,7 @@ export function checkMatrix(rows: readonly TextRow[]): void {
   const lines = hasColumnNames || (names.length === 0 && Number(corner) === all.length - 1) ? all.slice(1) : all;
   const hasRowNames = (hasColumnNames && corner === '') || lines.every(([name = '']) => !isMatrixCell(name));
   if (!isMatrix(hasRowNames ? lines.map((cells) => cells.slice(1)) : lines, hasRowNames, hasColumnNames)) return;
-  const separator = JSON.stringify(first.separator === ' ' ? '\\s+' : first.separator);
-  const table = `pandas.read_csv("FILE", sep=${separator}, ${hasRowNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
-  const { message } = unsupportedGraphError('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
+  const { message } = unsupportedFormatError('adjacency matrix');
   throw invalidRequest(`the file looks like a matrix; ${LATENCY_MATRIX_ADVICE}; otherwise, ${message}`);
 }
 
@@ -200,17 +180,13 @@ export function checkEndpoints(rows: readonly TextRow[]): void {
  * Throws INVALID_REQUEST if the rows look like a contact trace, which records the times at which pairs of nodes meet.
  * Such a trace contains neither permanent links nor positions.
  */
-function checkContacts(rows: readonly TextRow[]): void {
+function checkContacts(rows: readonly TextRow[], supported: string): void {
   if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))
-    throw unsupportedFormatError(
-      'ONE simulator contact trace',
-      'convert the contacts to timeline entries',
-      ONE_CONTACTS,
-    );
+    throw unsupportedFormatError('ONE simulator contact trace', supported);
   if (looksLikeContacts(rows))
     throw unsupportedFormatError(
-      'timestamped contact list',
-      'to link every pair of nodes that ever meet, add the header line "time source target" and load the file as a graph; if the last column is a weight, use the header "source target weight"',
+      'timestamped contact list (to read it as an edge list, add a header line such as "time source target" or "source target weight")',
+      supported,
     );
 }
 
@@ -253,7 +229,7 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
     fields.length === 1 || (fields.length === 2 && separator === ' ' && isNumber(fields[1]));
   if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbor)) return;
   if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
-    throw unsupportedGraphError('LGL (if the lines that start with # are comments, remove them)', LGL);
+    throw unsupportedFormatError('LGL (if the lines that start with # are comments, remove them)');
   const areLinks = !/^\s*#\s+\d+\s/.test(text) && rows.every(({ fields }) => /^\d+ \d+$/.test(fields.join(' ')));
   if (!areLinks)
     addNote('lines such as "# 1" are treated as comments; if the file is in LGL format, convert it to an edge list');
@@ -291,7 +267,7 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
     others.length <= nodes &&
     (!arePairs || isSymmetricAdjacency(others.map(({ fields }, at) => [`${at + 1}`, ...fields])))
   )
-    throw unsupportedGraphError('METIS', format === '0' ? METIS : undefined);
+    throw unsupportedFormatError('METIS');
   if (first.fields.length !== 2 || others.length !== links || !values.every((value) => value <= nodes)) return;
   if (links > nodes)
     throw lineError(
@@ -303,20 +279,10 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
 
 const TRACE_FORMATS: readonly FormatSignature[] = [
   [/^\s*\$(?:node_|ns_|god_)/m, 'ns-2 movement trace'],
-  [
-    /<fcd-export\b/,
-    'SUMO floating car data',
-    'import xml.etree.ElementTree as E; print("time_s node x y"); [print(t.get("time"), v.get("id"), v.get("x"), v.get("y")) for t in E.parse("FILE").iter("timestep") for v in t]',
-  ],
+  [/<fcd-export\b/, 'SUMO floating car data'],
   [/^\s*</, 'XML'],
   [/^\s*[{[]/, 'JSON'],
 ];
-
-const BONNMOTION =
-  'print("time_s node x y"); [print(v[i], f"n{n}", v[i + 1], v[i + 2]) for n, v in enumerate(map(str.split, open("FILE")), 1) for i in range(0, len(v), 3)]';
-
-const ONE_CONTACTS =
-  "for t, _, a, b, s in map(str.split, open(\"FILE\")): print(f\"- {{ at: {t} s, {'link' if s == 'up' else 'unlink'}: [{a}, {b}] }}\")";
 
 /**
  * Throws INVALID_REQUEST if the text is in an unsupported trace format.
@@ -324,20 +290,13 @@ const ONE_CONTACTS =
  * @param header The header line of the expected format, which is shown in the error message.
  */
 export function checkTraceFormat(text: string, rows: readonly TextRow[], header: string): void {
-  const reject = (name: string, python?: string): never => {
-    throw unsupportedFormatError(
-      name,
-      `convert the file to the columns "${header}"`,
-      python?.includes(header) ? python : undefined,
-    );
-  };
-  const head = text.slice(0, FORMAT_DETECTION_LENGTH);
-  const [, name, python] = TRACE_FORMATS.find(([begin]) => begin.test(head)) ?? [];
-  if (name !== undefined) reject(name, python);
+  const supported = `the columns "${header}"`;
+  checkSignatures(text, TRACE_FORMATS, supported);
   const [first, second] = rows;
-  if (first?.fields.length !== 4) checkContacts(rows); // A row with four fields is a position, not a contact.
+  if (first?.fields.length !== 4) checkContacts(rows, supported); // A row with four fields is a position, not a contact.
   if (first === undefined || !first.fields.every(isNumber)) return;
   if (first.fields.length === 6 && second?.fields.length === 4)
-    throw unsupportedFormatError('ONE simulator movement trace', `replace the first line with "${header}"`);
-  if (rows.every(({ fields }) => fields.length % 3 === 0 && Number(fields[0]) === 0)) reject('BonnMotion', BONNMOTION);
+    throw unsupportedFormatError('ONE simulator movement trace', supported);
+  if (rows.every(({ fields }) => fields.length % 3 === 0 && Number(fields[0]) === 0))
+    throw unsupportedFormatError('BonnMotion', supported);
 }

@@ -231,6 +231,9 @@ describe('churn traces', () => {
       'time_weeks node state\n1 n1 down',
       'line 1: unknown time unit "weeks" in header "time_weeks node state"; valid units: ns, us, ms, s, min, h, d',
     ],
+    ['$node_(0) set X_ 1.5', 'unsupported file format: ns-2 movement trace'],
+    ['<fcd-export>\n</fcd-export>', 'unsupported file format: SUMO floating car data'],
+    ['0 10 0 99 0 99\n0 1 5 5', 'unsupported file format: ONE simulator movement trace'],
     ['20 1 2\n40 2 3', 'unsupported file format: timestamped contact list'],
     [
       '0 5 5 9 8 8\n0 7 7',
