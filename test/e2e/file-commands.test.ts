@@ -92,6 +92,7 @@ describe('file commands', () => {
     expect(requested.length).toBeLessThan(244);
     await again.stop();
     expect(readdirSync(join(directory, 'data')).sort()).toEqual([
+      'FORMAT_VERSION',
       'chunks',
       'chunks.index',
       'files',

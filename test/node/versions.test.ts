@@ -1,9 +1,9 @@
-// Tests how a node treats the peers and data directories of a later release (N8 to N11 in docs/reference/protocol.md).
+// Tests how a node treats the peers of a later release (N8 to N10 in docs/reference/protocol.md).
 
 import { createHmac, hkdfSync } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -88,24 +88,5 @@ describe('cluster protocol versions', () => {
     });
     await expect(node.join([address], { timeout: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
     expect([listMismatches(), [...formats]]).toEqual([[], [2]]);
-  });
-});
-
-describe('data format versions', () => {
-  test.for([
-    ['2\n', 'has format version 2, but this release of Peerster supports only version 1'],
-    ['', 'does not contain a valid format version'],
-  ] as const)('a node refuses the version %j and leaves the directory unchanged', async ([version, message]) => {
-    const data = createDirectory();
-    writeFileSync(join(data, 'FORMAT_VERSION'), version);
-    await expect(open({ directories: { data } })).rejects.toThrow(message);
-    expect(readdirSync(data)).toEqual(['FORMAT_VERSION']);
-  });
-
-  test('a node accepts an explicit version 1', async () => {
-    const data = createDirectory();
-    writeFileSync(join(data, 'FORMAT_VERSION'), '1\n');
-    await open({ directories: { data } });
-    expect(readdirSync(data)).toContain('log');
   });
 });

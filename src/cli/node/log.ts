@@ -232,7 +232,6 @@ async function withDirectoryLock(directory: string, action: () => Promise<void>)
   const lock = await openAndLockFile(join(directory, 'chunks'));
   if (lock === undefined) throw new Error(`${directory} is in use by a running node; stop the node first`);
   try {
-    checkDataVersion(directory); // A later release may have converted the directory before the lock was acquired.
     await action();
   } finally {
     closeSync(lock);

@@ -1,34 +1,69 @@
-// Checks the format version of a data directory or a backup (N11 in docs/reference/protocol.md).
+// The format version of a data directory or a backup (N11 in docs/reference/protocol.md).
 
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { PeersterError } from '../../core/protocol/errors.js';
 
-/** The format version that this release reads and writes. A directory without a version file has version 1. */
-const DATA_FORMAT_VERSION = 1;
-const VERSION_FILE = 'FORMAT_VERSION';
+/** The only format version that this release reads and writes. */
+export const DATA_FORMAT_VERSION = '2';
+export const VERSION_FILE = 'FORMAT_VERSION';
 
 /**
- * Checks that this release supports the format of a directory, without modifying or creating anything.
+ * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
+ * replaced log.
+ */
+export const LOG_DIRECTORIES = { log: 'log', written: 'log.new', old: 'log.old' } as const;
+
+/** The first line of a segment in version 1, which had no version file. */
+const VERSION_1_MAGIC = 'peerster log 01\n';
+
+/**
+ * Checks that a directory has the supported format, or has neither a log nor a version file. Modifies nothing.
  *
- * @throws DISK_FAILED if the version is unsupported or cannot be read.
+ * @throws DISK_FAILED if the version is unsupported, missing or unreadable.
  */
 export function checkDataVersion(directory: string): void {
-  const path = join(directory, VERSION_FILE);
-  let version: string;
+  const version = readVersion(directory);
+  if (version === undefined || version === DATA_FORMAT_VERSION) return;
+  const problem = /^[1-9]\d{0,8}$/.test(version)
+    ? `has format version ${version}, but this release of Peerster supports only version ${DATA_FORMAT_VERSION}; use the release that wrote it`
+    : `has a missing or damaged ${VERSION_FILE} file; write "${DATA_FORMAT_VERSION}" to that file if this release of Peerster wrote the directory`;
+  throw new PeersterError('DISK_FAILED', `data directory ${directory} ${problem}, or start with a new directory`);
+}
+
+/** Returns the version of a directory, an empty string if a log has no version, or undefined for a new directory. */
+function readVersion(directory: string): string | undefined {
+  // List the log first, because a node that is starting writes the version file before its first segment.
+  const files = Object.values(LOG_DIRECTORIES).flatMap((log) =>
+    (readIfPresent(directory, () => readdirSync(join(directory, log))) ?? [])
+      .filter((name) => /^\d+\.(segment|index|repair)$/.test(name))
+      .map((name) => join(directory, log, name)),
+  );
+  // Copying a version 1 backup over a directory leaves the directory's version file in place.
+  if (files.some((path) => path.endsWith('.segment') && isVersion1Segment(path))) return '1';
+  const version = readIfPresent(directory, () => readFileSync(join(directory, VERSION_FILE), 'utf8').trim());
+  return version ?? (files.length > 0 ? '' : undefined);
+}
+
+function isVersion1Segment(path: string): boolean {
+  const bytes = Buffer.alloc(VERSION_1_MAGIC.length);
+  let fd: number | undefined;
   try {
-    version = readFileSync(path, 'utf8').trim();
+    readSync((fd = openSync(path, 'r')), bytes);
+  } catch {
+    // Recovery handles a segment that is unreadable or has just been deleted.
+  }
+  if (fd !== undefined) closeSync(fd);
+  return bytes.toString() === VERSION_1_MAGIC;
+}
+
+function readIfPresent<T>(directory: string, read: () => T): T | undefined {
+  try {
+    return read();
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    // The caller reports a path that is not a directory.
-    if (code === 'ENOENT' || code === 'ENOTDIR') return;
+    // The caller of `checkDataVersion` reports a path that is not a directory.
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
     throw new PeersterError('DISK_FAILED', `cannot read the format version of data directory ${directory}: ${message}`);
   }
-  if (version === String(DATA_FORMAT_VERSION)) return;
-  throw new PeersterError(
-    'DISK_FAILED',
-    /^[1-9]\d{0,8}$/.test(version)
-      ? `data directory ${directory} has format version ${version}, but this release of Peerster supports only version ${DATA_FORMAT_VERSION}; upgrade Peerster, or use a different directory`
-      : `${path} does not contain a valid format version; restore a backup to a new directory, or use a different directory`,
-  );
 }

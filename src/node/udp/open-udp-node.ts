@@ -330,10 +330,10 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
   checkDataVersion(directory); // Locking can create a file, so check first.
   const volume = await openDataDirectory(directory);
   try {
-    checkDataVersion(directory); // A later release may have converted the directory before the lock was acquired.
     // Import lazily because most nodes have no data directory.
     const { openLogDirectory } = await import('../storage/log/directory-disk.js');
     const { openNodeStorage } = await import('../storage/open-node-storage.js');
+    const logDisk = openLogDirectory(directory);
     const storedFiles = await openStoredFiles(directory, volume, (count) =>
       report(
         'warn',
@@ -341,7 +341,6 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
         { directory },
       ),
     );
-    const logDisk = openLogDirectory(directory);
     const storageOptions: NodeStorageOptions = {
       ...options,
       directory,

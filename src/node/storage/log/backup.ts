@@ -18,6 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
@@ -25,8 +26,8 @@ import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './dir
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const CHECKSUM_FILE = 'SHA256SUMS';
-/** Matches the files of a backup: the files of the log and any TLS files in the data directory. */
-const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.(segment|index|repair)|tls\/\w[\w.-]*)$/;
+/** Matches the files of a backup: the version file, the files of the log and any TLS files in the data directory. */
+const BACKUP_FILE_PATTERN = /^(FORMAT_VERSION|log\/\d{8,}\.(segment|index|repair)|tls\/\w[\w.-]*)$/;
 
 /**
  * Copies a data directory to the new directory `backup`. If the copy fails, removes the partial backup and throws the
@@ -95,6 +96,7 @@ function listBackupFiles(dataDirectory: string): string[] {
   const isIncluded = (name: string): boolean => BACKUP_FILE_PATTERN.test(name);
   const numberOf = (name: string): number => Number.parseInt(basename(name), 10);
   return [
+    VERSION_FILE,
     ...keys.filter(isIncluded),
     ...log.filter(isIncluded).sort((a, b) => numberOf(b) - numberOf(a) || (a < b ? -1 : 1)),
   ];

@@ -20,22 +20,19 @@ import {
 } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { PeersterError } from '../../../core/protocol/errors.js';
 import { readProcFile } from '../../proc-file.js';
 import { OpenFile, syncDirectory } from '../blobs/open-file.js';
+import { checkDataVersion, DATA_FORMAT_VERSION, LOG_DIRECTORIES, VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
+import { replaceFile } from '../partial-files.js';
 import type { DiskCallback, IndexFiles, LogDisk, LogFile, LogProgress, ReadableFile } from './log-disk.js';
 import { ReserveFile } from './reserve-file.js';
 import { indexName, listSegments, repairName } from './segment.js';
 
-/**
- * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
- * replaced log.
- */
-const DIRECTORIES = { log: 'log', written: 'log.new', old: 'log.old' } as const;
-
-export function logDirectory(dataDirectory: string, which: keyof typeof DIRECTORIES = 'log'): string {
-  return join(dataDirectory, DIRECTORIES[which]);
+export function logDirectory(dataDirectory: string, which: keyof typeof LOG_DIRECTORIES = 'log'): string {
+  return join(dataDirectory, LOG_DIRECTORIES[which]);
 }
 
 /** Suffix of a segment file that is not committed yet. No data in such a file has been reported as saved. */
@@ -44,8 +41,12 @@ const UNCOMMITTED_SUFFIX = '.new';
 /**
  * Opens the log directory for writing. Completes or rolls back an interrupted replacement, and deletes uncommitted
  * files and the files of deleted segments. The caller must hold the lock on the data directory.
+ *
+ * @throws DISK_FAILED if the directory has another format version, or its version file cannot be created.
  */
 export function openLogDirectory(dataDirectory: string): DirectoryDisk {
+  checkDataVersion(dataDirectory); // Another release may have written to the directory before the lock was acquired.
+  if (!existsSync(join(dataDirectory, VERSION_FILE))) writeVersionFile(dataDirectory);
   if (!existsSync(logDirectory(dataDirectory)) && existsSync(logDirectory(dataDirectory, 'written')))
     finishReplacing(dataDirectory);
   for (const which of ['written', 'old'] as const)
@@ -64,6 +65,19 @@ export function openLogDirectory(dataDirectory: string): DirectoryDisk {
       rmSync(join(logDirectory(dataDirectory), name));
   }
   return disk;
+}
+
+/** Creates and syncs the version file, so that no crash can leave a segment without a version. */
+function writeVersionFile(dataDirectory: string): void {
+  const path = join(dataDirectory, VERSION_FILE);
+  try {
+    ensureDirectory(dataDirectory);
+    replaceFile(path, `${DATA_FORMAT_VERSION}\n`);
+    syncDirectorySync(dataDirectory);
+  } catch (error) {
+    const advice = isDiskFullError(error) ? '; free up disk space' : '';
+    throw new PeersterError('DISK_FAILED', `cannot write ${path}: ${(error as Error).message}${advice}`);
+  }
 }
 
 /**

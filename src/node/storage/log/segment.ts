@@ -21,7 +21,7 @@ import {
 import { ignoreError, openIfPresent, readAndClose } from './scan-file.js';
 
 /** The first line of every segment file, which includes the format version. */
-const MAGIC = 'peerster log 01\n';
+const MAGIC = 'peerster log 02\n';
 /**
  * Size of the file header: the magic string and three copies of the salt. The copies prevent one flipped bit from
  * invalidating every checksum in the file.

@@ -160,7 +160,7 @@ describe('compactLog', () => {
     expect(openLog(openLogDirectory(directory)).read.texts).toEqual(textsOf(range(1, 5)));
     cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
     openLogDirectory(directory);
-    expect(readdirSync(directory)).toEqual(['log']);
+    expect(readdirSync(directory)).toEqual(['FORMAT_VERSION', 'log']);
   });
 
   function sizeOf(): number {
