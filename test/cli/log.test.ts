@@ -114,7 +114,7 @@ describe('peerster log', () => {
 
   test('a node still deduplicates request IDs after its log is compacted with --skip-damaged', async () => {
     const { store } = openLog(openLogDirectory(data));
-    store.setMetadata('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2]));
+    store.setMetadata('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2, 0, 1]));
     await new Promise((resolve) => store.close(resolve));
     corruptLog();
     await run('compact', data, '--skip-damaged');

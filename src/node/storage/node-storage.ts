@@ -552,12 +552,12 @@ export class StoredResponses {
 }
 
 function parseResponse(key: string, value: string): StoredResponse {
-  const [fingerprint, id, position, index = 0, count = 1, epoch = ''] = JSON.parse(value) as [
+  const [fingerprint, id, position, index, count, epoch = ''] = JSON.parse(value) as [
     number,
     number,
     number,
-    number?,
-    number?,
+    number,
+    number,
     string?,
   ];
   return { requestId: key.slice(REQUEST_PREFIX.length), fingerprint, id, position, index, count, epoch };

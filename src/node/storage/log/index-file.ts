@@ -217,7 +217,7 @@ interface SummaryJson extends Pick<StoredSegment, 'salt' | 'start' | 'end' | 'si
     firstSender: string | null,
     lastSender: string | null,
     publishedAt: number | null,
-    routeCount?: number,
+    routeCount: number,
   ])[];
 }
 
@@ -251,14 +251,14 @@ function fromJson(number: number, json: SummaryJson, strings: Map<string, string
   segment.gaps = json.gaps;
   segment.keys = Uint32Array.from(json.keys);
   segment.extents = json.extents.map(
-    ([origin, position, firstId, lastId, count, first, last, publishedAt, routes]) => ({
+    ([origin, position, firstId, lastId, count, first, last, publishedAt, routeCount]) => ({
       segment,
       origin: share(origin),
       position,
       firstId,
       lastId,
       count,
-      routeCount: routes ?? 0,
+      routeCount,
       firstSender: first === null ? undefined : share(first),
       lastSender: last === null ? undefined : share(last),
       publishedAt: publishedAt ?? undefined,
