@@ -386,8 +386,8 @@ function replicasUnavailableError({ neighbors, membership, settings }: Node, min
 }
 
 /**
- * Returns the resume token after a message that was sent before a restart. Salvaging a damaged log renumbers its
- * entries, so if the message is no longer at `position`, the token points to the oldest entry instead.
+ * Returns the resume token after a message that was sent before a restart. If the message is no longer at
+ * `position` because the log was damaged, the token points to the oldest entry instead.
  */
 async function resumeTokenAfter(context: ServiceContext, id: number, position: number): Promise<string> {
   const { log, incarnation, resumeTokenAt } = context;
