@@ -1,7 +1,5 @@
 // The text and charts of docs/studies/benchmarks.md. Results appear only in charts and tables, so the text stays valid.
 
-import { BASELINE_COMMIT } from './harness/baseline.js';
-
 export interface Chart {
   /** The chart is written to docs/media/bench-NAME.svg. */
   readonly name: string;
@@ -102,7 +100,8 @@ payloads, version vectors, timeouts or faults, so it is a floor for an emulator 
   {
     heading: 'Test suites',
     text: `Each of 100 tests starts an emulated ring of five nodes, sends a message and waits until every node has it. The
-fixtures share one server. The baseline is commit ${BASELINE_COMMIT}, in which every test starts its own server.`,
+fixtures share one server. The baseline is a floor without a Peerster client: in the same test runner, each test makes four
+empty gRPC calls to a server that is already running and does no work.`,
     charts: [
       {
         name: 'fixtures',
@@ -116,8 +115,8 @@ fixtures share one server. The baseline is commit ${BASELINE_COMMIT}, in which e
     text: `In the first workload, five applications each publish ten messages per virtual second until their handlers have
 received 2,000 messages, which count as the events. The CPU time includes the client and the server, but not their start.
 The second workload is the partition test of [the tutorial](../getting-started/test-an-application.md), without topics
-and including the start of the test runner. It runs 50 seeds, or 10 seeds on the baseline. The baseline is commit
-${BASELINE_COMMIT}, which makes one call per event. The target for both workloads is five times the baseline's rate.`,
+and including the start of the test runner. It runs 50 seeds. The baselines make one empty gRPC call for each operation of
+the test, such as a send, and none for deliveries or timers.`,
     charts: [
       { name: 'loop-events', title: 'Events per CPU second', bars: suiteBars('loop-events') },
       { name: 'loop-seeds', title: 'Seeds per minute', bars: suiteBars('loop-seeds') },

@@ -32,6 +32,10 @@ export class Worker {
     );
   }
 
+  get pid(): number {
+    return this.child.pid as number;
+  }
+
   /** Calls a method of the worker. Rejects if the method throws or the process exits. Calls must not overlap. */
   call<T>(method: string, params: object = {}): Promise<T> {
     return new Promise<T>((resolve, reject) => {

@@ -1,13 +1,12 @@
-// Runs the test suites in bench/suites as a user's project would, against this checkout or the baseline. The suites
-// therefore use only the parts of the client libraries that both versions have.
+// Runs the test suites in bench/suites as a user's project would. The baseline of each suite is a floor: the same test
+// runner makes empty gRPC calls to a server that does no work, without a Peerster client.
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { BASELINE_ROOT, buildBaseline } from './baseline.js';
 import type { Job, Metrics } from './measurement.js';
-import { withDirectory } from './process.js';
+import { withDirectory, withWorkers } from './process.js';
 
 const run = promisify(execFile);
 
@@ -18,19 +17,18 @@ interface Suite {
   readonly name: string;
   /** Size of the workload, for a suite that reads it from `SUITE_COUNT`. */
   readonly count?: number;
-  /** Replaces `count` for the baseline. */
-  readonly baselineCount?: number;
+  /** Workload of the baseline: the suite's number of tests, and the number of responses that each test waits for. */
+  readonly floor: { readonly tests: number; readonly callsPerTest: number };
   measure(run: FinishedRun): Metrics;
 }
 
 interface FinishedRun {
-  readonly count: number;
   /** Elapsed time, including the start of the test runner but not compilation. */
   readonly seconds: number;
   /** Working directory of the test runner. */
   readonly cwd: string;
-  /** Process ID of the test runner. */
-  readonly pid: number;
+  /** Process IDs of the test runner, and of the server if it is not a descendant of the test runner. */
+  readonly pids: readonly number[];
 }
 
 /** Installs the client from `root` into the project in `cwd`, and returns the command that runs a suite. */
@@ -41,20 +39,24 @@ const PREPARE: Readonly<Record<Language, Prepare>> = {
   go: async (suite, root, cwd) => {
     await run('go', ['mod', 'init', 'suites'], { cwd });
     await run('go', ['mod', 'edit', `-replace=github.com/peerster/peerster/clients/go=${root}/clients/go`], { cwd });
-    const adapter = root === BASELINE_ROOT ? 'baseline_test.go' : 'current_test.go';
-    const files = [`${suite}_test.go`, 'helpers_test.go', adapter];
-    await run('go', ['test', '-mod=mod', '-c', '-o', 'suite.test', ...files], { cwd });
+    await run('go', ['test', '-mod=mod', '-c', '-o', 'suite.test', `${suite}_test.go`, 'helpers_test.go'], { cwd });
     return ['./suite.test'];
   },
   typescript: async (suite, root, cwd) => {
     mkdirSync(`${cwd}/node_modules`);
     symlinkSync(root, `${cwd}/node_modules/peerster`);
-    symlinkSync(`${root}/node_modules/vitest`, `${cwd}/node_modules/vitest`);
+    for (const name of ['vitest', '@grpc']) symlinkSync(`${root}/node_modules/${name}`, `${cwd}/node_modules/${name}`);
     return [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', `${suite}.test.mjs`];
   },
 };
 
-function runSuite(suite: Suite, language: Language, root: string, count = suite.count ?? 0): Promise<Metrics> {
+function runSuite(
+  suite: Suite,
+  language: Language,
+  variables: NodeJS.ProcessEnv = {},
+  serverPids: readonly number[] = [],
+): Promise<Metrics> {
+  const root = resolve('.');
   return withDirectory(async (cwd) => {
     cpSync('bench/suites', cwd, { recursive: true });
     const [program, ...args] = await PREPARE[language](suite.name, root, cwd);
@@ -62,24 +64,36 @@ function runSuite(suite: Suite, language: Language, root: string, count = suite.
       ...process.env,
       PEERSTER_PROGRAM: `${root}/dist/peerster.cjs`,
       PYTHONPATH: `${root}/clients/python/src`,
-      SUITE_COUNT: String(count),
+      SUITE_COUNT: String(suite.count ?? 0),
+      ...variables,
     };
     const start = performance.now();
     const runner = run(program, args, { cwd, env });
     await runner;
-    return suite.measure({ count, seconds: (performance.now() - start) / 1_000, cwd, pid: runner.child.pid as number });
+    const seconds = (performance.now() - start) / 1_000;
+    return suite.measure({ seconds, cwd, pids: [runner.child.pid as number, ...serverPids] });
+  });
+}
+
+function runFloor(suite: Suite, language: Language): Promise<Metrics> {
+  return withWorkers(async (start) => {
+    const server = start('serve');
+    const { address } = await server.call<{ address: string }>('bare');
+    const variables = {
+      FLOOR_ADDRESS: address,
+      FLOOR_TESTS: String(suite.floor.tests),
+      FLOOR_CALLS: String(suite.floor.callsPerTest),
+      // The client's pytest plugin is installed in the virtual environment.
+      PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1',
+    };
+    return runSuite({ ...suite, name: 'floor' }, language, variables, [server.pid]);
   });
 }
 
 /** Returns the jobs `LANGUAGE` and `LANGUAGE-baseline` for each language. */
 export function suiteJobs(suite: Suite): Job[] {
   return (Object.keys(LANGUAGES) as Language[]).flatMap((language): Job[] => [
-    { name: language, toleratesDrops: true, run: () => runSuite(suite, language, resolve('.')) },
-    {
-      name: `${language}-baseline`,
-      toleratesDrops: true,
-      checkPrerequisites: buildBaseline,
-      run: () => runSuite(suite, language, BASELINE_ROOT, suite.baselineCount),
-    },
+    { name: language, toleratesDrops: true, run: () => runSuite(suite, language) },
+    { name: `${language}-baseline`, toleratesDrops: true, run: () => runFloor(suite, language) },
   ]);
 }

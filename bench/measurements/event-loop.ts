@@ -1,15 +1,17 @@
 // Measures how fast the clients' event loops run applications on an emulated network.
 
 import { readFileSync } from 'node:fs';
-import { BASELINE_COMMIT } from '../harness/baseline.js';
 import { type Measurement, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 import { LANGUAGES, suiteJobs } from '../harness/suites.js';
+
+const EVENTS = 2_000;
+const SEEDS = 50;
 
 /** The unit of CPU times in /proc (USER_HZ). */
 const TICKS_PER_SECOND = 100;
 
-/** Returns the CPU time of a process and its descendants, from a file that bench/suites/snapshot.sh has written. */
-function readCpuSeconds(path: string, rootPid: number): number {
+/** Returns the CPU time of processes and their descendants, from a file that bench/suites/snapshot.sh has written. */
+function readCpuSeconds(path: string, rootPids: readonly number[]): number {
   const processes = readFileSync(path, 'utf8')
     .split('\n')
     .map((line) => {
@@ -18,7 +20,7 @@ function readCpuSeconds(path: string, rootPid: number): number {
       const ticks = Number(fields[11]) + Number(fields[12]);
       return { pid: Number.parseInt(line, 10), parent: Number(fields[1]), ticks };
     });
-  const tree = processes.filter(({ pid }) => pid === rootPid);
+  const tree = processes.filter(({ pid }) => rootPids.includes(pid));
   for (const { pid } of tree) tree.push(...processes.filter(({ parent }) => parent === pid));
   return tree.reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
 }
@@ -33,14 +35,16 @@ function rateRows(name: string, label: string, unit: string): Row[] {
 
 export const loopEvents: Measurement = {
   name: 'loop-events',
-  description: `Deliveries to five busy applications per CPU second. The baseline is commit ${BASELINE_COMMIT}`,
-  repetitions: 1,
+  description: 'Deliveries to five busy applications per CPU second, compared with bare gRPC calls',
+  repetitions: 3,
   checkPrerequisites: () => (process.platform === 'linux' ? undefined : 'reading CPU times from /proc requires Linux'),
   jobs: suiteJobs({
     name: 'events',
-    count: 2_000,
-    measure: ({ count, cwd, pid }) => ({
-      rate: count / (readCpuSeconds(`${cwd}/after`, pid) - readCpuSeconds(`${cwd}/before`, pid)),
+    count: EVENTS,
+    // Each send is one call and causes five events.
+    floor: { tests: 1, callsPerTest: EVENTS / 5 },
+    measure: ({ cwd, pids }) => ({
+      rate: EVENTS / (readCpuSeconds(`${cwd}/after`, pids) - readCpuSeconds(`${cwd}/before`, pids)),
     }),
   }),
   rows: rateRows('loop-events', 'Events per CPU second', 'events/s'),
@@ -48,14 +52,14 @@ export const loopEvents: Measurement = {
 
 export const loopSeeds: Measurement = {
   name: 'loop-seeds',
-  description: `Seeds per minute for the tutorial's partition test. The baseline is commit ${BASELINE_COMMIT}`,
-  repetitions: 1,
+  description: "Seeds per minute for the tutorial's partition test, compared with bare gRPC calls",
+  repetitions: 3,
   jobs: suiteJobs({
     name: 'seeds',
-    // At the target ratio of 5, both runs take equally long, so the start of the test runner favors neither.
-    count: 50,
-    baselineCount: 10,
-    measure: ({ count, seconds }) => ({ rate: (60 * count) / seconds }),
+    count: SEEDS,
+    // A test makes nine sends and three member lookups, and creates, awaits, partitions, heals and deletes its network.
+    floor: { tests: SEEDS, callsPerTest: 17 },
+    measure: ({ seconds }) => ({ rate: (60 * SEEDS) / seconds }),
   }),
   rows: rateRows('loop-seeds', 'Seeds per minute', 'seeds/min'),
 };

@@ -1,16 +1,20 @@
 // Measures what the test fixtures cost: the time of a suite of small tests, and the memory that their server retains.
 
 import { Network } from '../../clients/typescript/src/network.js';
-import { BASELINE_COMMIT } from '../harness/baseline.js';
 import { type Measurement, type Metrics, metricRow, ratioRow } from '../harness/measurement.js';
 import { withWorkers } from '../harness/process.js';
 import { LANGUAGES, suiteJobs } from '../harness/suites.js';
 
 export const fixtures: Measurement = {
   name: 'fixtures',
-  description: `A suite of 100 small emulated tests. The baseline is commit ${BASELINE_COMMIT}`,
-  repetitions: 1,
-  jobs: suiteJobs({ name: 'small', measure: ({ seconds }) => ({ seconds }) }),
+  description: 'A suite of 100 small emulated tests, compared with bare gRPC calls',
+  repetitions: 3,
+  jobs: suiteJobs({
+    name: 'small',
+    // A test creates a network, sends a message, waits for convergence and deletes the network.
+    floor: { tests: 100, callsPerTest: 4 },
+    measure: ({ seconds }) => ({ seconds }),
+  }),
   rows: Object.entries(LANGUAGES).flatMap(([job, language]) => [
     ratioRow(`fixtures.${job}.ratio`, `100 tests in ${language} ÷ baseline`, 'seconds', [job, `${job}-baseline`]),
     metricRow(`fixtures.${job}`, `100 tests in ${language}`, 's', [job, 'seconds']),

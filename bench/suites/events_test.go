@@ -7,13 +7,14 @@ import (
 	"time"
 
 	peerster "github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/peerstertest"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
 func TestEvents(t *testing.T) {
-	ctx, remaining := context.Background(), suiteCount(t)
-	network := startCluster(t, 5, 1)
-	check(t, awaitConverged(ctx, network))
+	ctx, remaining := context.Background(), envInt(t, "SUITE_COUNT")
+	network := peerstertest.StartNetwork(t, peerster.WithNodes(5), peerster.WithJoin("n1"), peerster.WithSeed(1))
+	check(t, network.AwaitConverged(ctx))
 	check(t, exec.Command("sh", "snapshot.sh", "before").Run())
 	loop, err := peerster.NewEventLoop(ctx, network)
 	check(t, err)

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func suiteCount(t *testing.T) int {
-	count, err := strconv.Atoi(os.Getenv("SUITE_COUNT"))
+func envInt(t *testing.T, name string) int {
+	value, err := strconv.Atoi(os.Getenv(name))
 	check(t, err)
-	return count
+	return value
 }
 
 func check(t *testing.T, err error) {

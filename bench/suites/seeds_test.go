@@ -8,6 +8,7 @@ import (
 	"time"
 
 	peerster "github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/peerstertest"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
@@ -30,15 +31,15 @@ func startCounter(ctx context.Context, app *peerster.Application) (map[string]in
 }
 
 func TestPartition(t *testing.T) {
-	for index := range uint64(suiteCount(t)) {
+	for index := range uint64(envInt(t, "SUITE_COUNT")) {
 		t.Run("seed", func(t *testing.T) { testSeed(t, index+1) })
 	}
 }
 
 func testSeed(t *testing.T, seed uint64) {
 	ctx := context.Background()
-	network := startCluster(t, 3, seed)
-	check(t, awaitConverged(ctx, network))
+	network := peerstertest.StartNetwork(t, peerster.WithNodes(3), peerster.WithJoin("n1"), peerster.WithSeed(seed))
+	check(t, network.AwaitConverged(ctx))
 	loop, err := peerster.NewEventLoop(ctx, network)
 	check(t, err)
 	defer loop.Close()

@@ -15,7 +15,7 @@ func TestDelivery(t *testing.T) {
 			if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 				t.Fatal(err)
 			}
-			if err := awaitConverged(ctx, network); err != nil {
+			if err := network.AwaitConverged(ctx); err != nil {
 				t.Fatal(err)
 			}
 		})

@@ -1,4 +1,4 @@
-// The baseline for the SendMessage and WatchRumors benchmarks: a nice-grpc server without a node behind it.
+// The baseline for the benchmarks of the API and the test suites: a nice-grpc server without a node behind it.
 
 import { createServer } from 'nice-grpc';
 import { MessageKind, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
