@@ -12,8 +12,6 @@ export interface Job {
    * because recovery from the loss is part of what it measures.
    */
   readonly toleratesDrops?: true;
-  /** Returns the reason to skip the job and its rows on this machine, or undefined if the job can run. */
-  readonly checkPrerequisites?: () => string | undefined;
   run(): Promise<Metrics>;
 }
 

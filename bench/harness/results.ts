@@ -42,17 +42,16 @@ export function saveResults(results: Results): void {
   writeFileSync(RESULTS_PATH, `${json}\n`);
 }
 
-export function summarize(measurement: Measurement, { rounds, invalidJobs, skippedJobs }: Rounds): Summary {
+export function summarize(measurement: Measurement, { rounds, invalidJobs }: Rounds): Summary {
   const { rows, series, nodeVersion = process.version } = measurement;
   const summarizeRow = (row: Row): RowSummary => ({
     ...distribution(rounds.flatMap((round) => row.value(round))),
     ...(jobsReadBy(row).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
   });
-  const measuredRows = rows.filter((row) => !jobsReadBy(row).some((job) => skippedJobs.has(job)));
   const date = new Date().toISOString().slice(0, 10);
   return {
     environment: `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${nodeVersion}, ${date}`,
-    rows: Object.fromEntries(measuredRows.map((row) => [row.id, summarizeRow(row)])),
+    rows: Object.fromEntries(rows.map((row) => [row.id, summarizeRow(row)])),
     ...(series && { series: series(rounds) }),
   };
 }

@@ -13,8 +13,6 @@ export interface Rounds {
    * attempt.
    */
   readonly invalidJobs: ReadonlySet<string>;
-  /** Names of the jobs that cannot run on this machine. The rounds have no metrics for these jobs. */
-  readonly skippedJobs: ReadonlySet<string>;
 }
 
 /** Runs every job once per round, so that a temporary slowdown of the machine affects all jobs similarly. */
@@ -25,25 +23,17 @@ export async function runRounds(
 ): Promise<Rounds> {
   const rounds: Round[] = [];
   const invalidJobs = new Set<string>();
-  const skippedJobs = new Set<string>();
-  for (const { name, checkPrerequisites } of measurement.jobs) {
-    const reason = checkPrerequisites?.();
-    if (reason === undefined) continue;
-    log(`${measurement.name}: SKIP ${name}: ${reason}`);
-    skippedJobs.add(name);
-  }
   for (let number = 1; number <= repetitions; number++) {
     log(`${measurement.name}: round ${number} of ${repetitions}`);
     const round: Record<string, Metrics> = {};
     for (const job of measurement.jobs) {
-      if (skippedJobs.has(job.name)) continue;
       const { metrics, lost } = await runJob(job, log);
       if (lost) invalidJobs.add(job.name);
       round[job.name] = metrics;
     }
     rounds.push(round);
   }
-  return { rounds, invalidJobs, skippedJobs };
+  return { rounds, invalidJobs };
 }
 
 /** Combines two series of rounds of the same measurement. */
@@ -51,7 +41,6 @@ export function concatRounds(first: Rounds, second: Rounds): Rounds {
   return {
     rounds: [...first.rounds, ...second.rounds],
     invalidJobs: new Set([...first.invalidJobs, ...second.invalidJobs]),
-    skippedJobs: new Set([...first.skippedJobs, ...second.skippedJobs]),
   };
 }
 
