@@ -22,7 +22,7 @@ import { VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
-import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
+import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog, syncDirectorySync } from './directory-disk.js';
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const CHECKSUM_FILE = 'SHA256SUMS';
@@ -53,6 +53,7 @@ export function writeBackup(dataDirectory: string, backup: string): void {
       join(backup, CHECKSUM_FILE),
       copied.reverse().map((name) => `${checksumOf(join(backup, name))}  ${name}\n`),
     );
+    for (const directory of new Set(copied.map((name) => dirname(join(backup, name))))) syncDirectorySync(directory);
   } catch (error) {
     rmSync(backup, { recursive: true });
     throw error;

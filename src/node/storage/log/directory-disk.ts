@@ -345,7 +345,8 @@ function settle(work: Promise<void>, onDone: DiskCallback): void {
   void work.then(() => onDone(null), onDone);
 }
 
-function syncDirectorySync(directory: string): void {
+/** Makes the names in a directory durable. */
+export function syncDirectorySync(directory: string): void {
   if (process.platform === 'win32') return;
   const fd = openSync(directory, constants.O_RDONLY);
   try {
