@@ -53,7 +53,8 @@ export function writeBackup(dataDirectory: string, backup: string): void {
       join(backup, CHECKSUM_FILE),
       copied.reverse().map((name) => `${checksumOf(join(backup, name))}  ${name}\n`),
     );
-    for (const directory of new Set(copied.map((name) => dirname(join(backup, name))))) syncDirectorySync(directory);
+    const paths = [...copied.map((name) => join(backup, name)), backup];
+    for (const directory of new Set(paths.map(dirname))) syncDirectorySync(directory);
   } catch (error) {
     rmSync(backup, { recursive: true });
     throw error;
