@@ -6,8 +6,8 @@
 //
 // 1. Query. The node repeatedly asks all neighbors for the missing ID and for their history starts. The wait ends as
 //    soon as the rumor arrives. The phase ends after `historyTimeout`, or when every neighbor has discarded the ID. It
-//    never ends while a live neighbor offers the ID (history-offers.ts). With membership, it also lasts until every
-//    linked neighbor has answered and the other members have been asked (history-search.ts).
+//    never ends while a live member or a reachable configured peer offers the ID (history-offers.ts). With membership,
+//    it also lasts until every linked neighbor has answered and the other members have been asked (history-search.ts).
 // 2. Fetch. The node asks the neighbors with later rumors to send from wherever their history starts at that moment.
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.

@@ -246,7 +246,8 @@ export const SETTING_DEFINITIONS = {
     description:
       'Time that a node waits for other neighbors to supply a rumor that one neighbor has discarded. ' +
       'The node then skips to the oldest rumor on offer and reports a gap. ' +
-      'It does not wait if all neighbors have discarded the rumor, and never skips a rumor that a live neighbor offers. ' +
+      'It does not wait if all neighbors have discarded the rumor. ' +
+      'It never skips a rumor that a live member or a reachable configured peer offers. ' +
       'It waits up to 12 times as long for a live member that does not reply. ' +
       'Higher values avoid gaps during short outages of a neighbor, but delay the messages that follow a gap.',
     default: 5_000,
