@@ -41,7 +41,7 @@ test: dev-packages ## Run the main checks and tests in a few minutes (use before
 
 .PHONY: test-all
 test-all: dev-packages ## Run `make test` and then all other checks and tests, as CI does
-	@$(call run-steps,$(ALL_STEPS),RACE=1,extended)
+	@$(call run-steps,$(ALL_STEPS),,extended)
 
 .PHONY: format
 format: dev-packages ## Format the source code and the .proto files

@@ -5,11 +5,10 @@
 OTHER_NODE_MAJORS := $(shell node scripts/lib/node-versions.mjs 2>/dev/null)
 NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 
-TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated \
-	test-smoke test-python test-go
+TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated test-smoke test-python
 ALL_STEPS := $(TEST_STEPS) check-references check-spelling check-unused check-python-style check-python-types \
-	check-go-style check-go-platforms test-slow test-python-slow test-go-gossipnode test-go-grader test-go-counter \
-	test-e2e test-tutorials test-web $(NODE_STEPS) check-site
+	check-go-style check-go-platforms test-slow test-python-slow test-go test-go-gossipnode test-go-grader \
+	test-go-counter test-e2e test-tutorials test-web $(NODE_STEPS) check-site
 EXTENDED_STEPS := $(ALL_STEPS) test-web-delayed check-regenerated check-npm-package release
 .PHONY: $(EXTENDED_STEPS)
 
@@ -85,7 +84,7 @@ check-regenerated: generate
 check-npm-package: dev-build
 	node scripts/release/check-package.mjs
 
-# Tests. EXTENDED=1 adds the extended tests, and RACE=1 runs the Go client's tests under the race detector.
+# Tests. EXTENDED=1 adds the extended tests.
 
 # The tests start hundreds of processes. Node.js starts twice as fast without extra certificates, and Python starts faster
 # if it may cache bytecode. Some tests run Make, which must not inherit the options of this run.
@@ -142,9 +141,9 @@ go-test = cd $(1) && $(TEST_ENV) "$(CURDIR)/$(GOTESTSUM)" --format-hide-empty-pk
 
 test-go test-go-gossipnode test-go-grader test-go-counter: dev-build $(GOTESTSUM)
 test-go:
-	$(call go-test,clients/go,$(if $(RACE),-race,-exec="node '$(CURDIR)/scripts/check/go-watchdog.mjs'"))
+	$(call go-test,clients/go,-race)
 test-go-gossipnode:
-	$(call go-test,clients/go/gossipnode,$(if $(RACE),-race))
+	$(call go-test,clients/go/gossipnode,-race)
 test-go-grader:
 	$(call go-test,examples/grader)
 test-go-counter:
