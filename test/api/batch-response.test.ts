@@ -41,7 +41,9 @@ const entries = fc
     return { ...entry, content: undefined, gap: { firstId: 1, lastId: entry.id, reason: 'unavailable' } };
   });
 
-test('a batch response decodes to the same messages as the response of the generated encoder', () => {
+test('a batch response decodes to the same messages as the response of the generated encoder', {
+  tags: ['slow'],
+}, () => {
   fc.assert(
     fc.property(fc.array(entries, { minLength: 1 }), (batch) => {
       const messages = batch.map((entry) =>

@@ -120,6 +120,7 @@ test.each([
   ['tree', 'LOCAL'],
 ] as const)(
   'min_replicas waits for the whole batch with the %s strategy on the %s engine',
+  { tags: ['slow'] },
   async (strategy, engine) => {
     const { node } = await startTestNetwork('complete', 3, {
       strategy,

@@ -54,7 +54,7 @@ async function start() {
   return { client, control, server, budget, session, now, open, fill };
 }
 
-test('an open watch receives a full batch while no further stream is admitted', async () => {
+test('an open watch receives a full batch while no further stream is admitted', { tags: ['slow'] }, async () => {
   const { client, control, budget, fill } = await start();
   Object.assign(budget, { limitBytes: 4 * BUDGET_BYTES });
   const watch = client.watchRumors({})[Symbol.asyncIterator]();
@@ -129,7 +129,7 @@ test('a stream with an incomplete request gives way once it stalls', async () =>
   expect((await client.listMessages({})).messages).toHaveLength(100);
 });
 
-test('a connection survives a burst of canceled calls', async () => {
+test('a connection survives a burst of canceled calls', { tags: ['slow'] }, async () => {
   const { budget, open } = await start();
   budget.limitBytes = LIMITS.callBytes;
   // Node.js 20 has a fixed limit of 1,000.

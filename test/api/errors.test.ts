@@ -116,7 +116,7 @@ test('every method rejects an undecodable request with INVALID_ARGUMENT', async 
   expect(control.closing.aborted).toBe(false);
 });
 
-test('randomly generated requests cause no internal errors', async () => {
+test('randomly generated requests cause no internal errors', { tags: ['slow'] }, async () => {
   const { server, client, internalErrors, control } = await startTestServer();
   for (let i = 0; i < 20; i++) control.accept('bob', 'x');
   const raw = new Client(server.address, credentials.createInsecure());

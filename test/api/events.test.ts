@@ -119,7 +119,7 @@ test.each([EventKind.EVENT_KIND_UNSPECIFIED, EventKind.UNRECOGNIZED])(
   },
 );
 
-test('WatchEvents reports the number of events that a slow client missed', async () => {
+test('WatchEvents reports the number of events that a slow client missed', { tags: ['slow'] }, async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({}));
   await watch.next();

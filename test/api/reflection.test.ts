@@ -51,7 +51,9 @@ function reflect(address: string, version: string): ReflectionClient {
   };
 }
 
-test('reflection v1 and v1alpha list the services and return the file descriptor of each symbol', async () => {
+test('reflection v1 and v1alpha list the services and return the file descriptor of each symbol', {
+  tags: ['slow'],
+}, async () => {
   const { server } = await startTestServer();
   for (const version of ['v1', 'v1alpha']) await checkReflection(server.address, version);
 });

@@ -104,7 +104,7 @@ test('serveNode fails with a clear error if the address is not assigned to this 
   });
 });
 
-test('a client that leaks connections does not lock out other clients', async () => {
+test('a client that leaks connections does not lock out other clients', { tags: ['slow'] }, async () => {
   const { server, client } = await startTestServer();
   const port = Number(server.address.split(':')[1]);
   const idle = Array.from({ length: LIMITS.apiConnections + LIMITS.spareConnections }, () =>
@@ -228,15 +228,19 @@ test('the health service reports NOT_SERVING until the node can assign rumor IDs
   expect(await watch.next()).toEqual({ status: NOT_SERVING });
 });
 
-test.each(['720H', '43200M', '4294968S', '99999999H'])('a call with the timeout %s stays open', async (timeout) => {
-  const { channel, control } = await startTestServer(new FakeControl({ settled: false }));
-  const session = connectHttp2(`http://${channel.getTarget().replace(/^dns:/, '')}`);
-  const headers = { ':method': 'POST', ':path': '/grpc.health.v1.Health/Watch', 'content-type': 'application/grpc' };
-  const watch = (value: string) => session.request({ ...headers, 'grpc-timeout': value }).end(Buffer.alloc(5));
-  const distant = watch(timeout).resume();
-  // Truncated to 32 bits, 4,294,968 s would be 704 ms.
-  await once(watch(timeout.endsWith('S') ? '800m' : '50m').resume(), 'close');
-  expect(distant.closed).toBe(false);
-  session.destroy();
-  control.close();
-});
+test.each(['720H', '43200M', '4294968S', '99999999H'])(
+  'a call with the timeout %s stays open',
+  { tags: ['slow'] },
+  async (timeout) => {
+    const { channel, control } = await startTestServer(new FakeControl({ settled: false }));
+    const session = connectHttp2(`http://${channel.getTarget().replace(/^dns:/, '')}`);
+    const headers = { ':method': 'POST', ':path': '/grpc.health.v1.Health/Watch', 'content-type': 'application/grpc' };
+    const watch = (value: string) => session.request({ ...headers, 'grpc-timeout': value }).end(Buffer.alloc(5));
+    const distant = watch(timeout).resume();
+    // Truncated to 32 bits, 4,294,968 s would be 704 ms.
+    await once(watch(timeout.endsWith('S') ? '800m' : '50m').resume(), 'close');
+    expect(distant.closed).toBe(false);
+    session.destroy();
+    control.close();
+  },
+);

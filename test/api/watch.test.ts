@@ -111,7 +111,7 @@ test('a watcher that is catching up receives all messages in order, in batches',
   expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 3_000 }, (_, i) => String(i)));
 });
 
-test('a watch that is interrupted and resumed neither loses nor repeats messages', async () => {
+test('a watch that is interrupted and resumed neither loses nor repeats messages', { tags: ['slow'] }, async () => {
   const bursts = fc.array(
     fc.record({
       accepted: fc.oneof(fc.integer({ min: 1, max: 60 }), fc.constant(LIMITS.batchMessages + 1)),

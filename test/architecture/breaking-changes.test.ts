@@ -29,7 +29,9 @@ beforeEach(() => {
 });
 
 describe('breaking change check', () => {
-  test('the breaking change check rejects a removed field, and --update does not accept the removal', () => {
+  test('the breaking change check rejects a removed field, and --update does not accept the removal', {
+    tags: ['slow'],
+  }, () => {
     replaceInProto('v1/node.proto', 'uint64 offset = 7;', '');
     const { status, output } = runCheck('--update');
     expect(status).toBe(1);
@@ -37,7 +39,9 @@ describe('breaking change check', () => {
     expect(readFileSync(join(directory, BASELINE)).equals(readFileSync(join(ROOT, BASELINE)))).toBe(true);
   });
 
-  test('the breaking change check allows additions to v1 and any change to v1alpha, and --update freezes v1', () => {
+  test('the breaking change check allows additions to v1 and any change to v1alpha, and --update freezes v1', {
+    tags: ['slow'],
+  }, () => {
     replaceInProto('v1/node.proto', 'message ShutdownRequest {', 'message ShutdownRequest { string added = 99;');
     rmSync(join(directory, 'proto/peerster/v1alpha'), { recursive: true });
     expect(runCheck('--update')).toEqual({ status: 0, output: '' });
@@ -46,7 +50,7 @@ describe('breaking change check', () => {
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining('from "added" to "renamed"') });
   });
 
-  test('the breaking change check rejects a file that moves to an unstable package', () => {
+  test('the breaking change check rejects a file that moves to an unstable package', { tags: ['slow'] }, () => {
     replaceInProto('v1/gossip.proto', 'package peerster.v1;', 'package peerster.v1beta;');
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining('package changed') });
   });

@@ -28,7 +28,9 @@ function junitReport(tests: Readonly<Record<string, string>>): string {
 }
 
 describe('the test summary', () => {
-  test('the summary names failed checks, failed tests, files that did not load and runners that crashed', () => {
+  test('the summary names failed checks, failed tests, files that did not load and runners that crashed', {
+    tags: ['slow'],
+  }, () => {
     const summary = summarize(
       ['test-empty', 'format', 'types', 'test-unit', 'test-broken', 'test-crashed', 'test-python'],
       {
@@ -55,7 +57,9 @@ describe('the test summary', () => {
     });
   });
 
-  test('the summary counts each test once and ignores the tests that the suite does not select', () => {
+  test('the summary counts each test once and ignores the tests that the suite does not select', {
+    tags: ['slow'],
+  }, () => {
     const extended = { title: 'large', status: 'skipped', tags: ['extended'] };
     const files = {
       'test-fast.passed': '',
@@ -84,7 +88,7 @@ describe('the test summary', () => {
     });
   });
 
-  test('the summary explains skipped tests, and counts them as failures if CI is set', () => {
+  test('the summary explains skipped tests, and counts them as failures if CI is set', { tags: ['slow'] }, () => {
     const args = ['--skipped=test-go', 'test-go', 'test-web', 'test-python'];
     const files = {
       'test-web.passed': '',

@@ -100,7 +100,7 @@ describe('parseFlags', () => {
     },
   );
 
-  test('the help lists a flag with its alias, default value and environment variable', async () => {
+  test('the help lists a flag with its alias, default value and environment variable', { tags: ['slow'] }, async () => {
     expect((await run('node', '-help')).io.stdout.replaceAll(/\s+/g, ' ')).toMatch(
       /--ui-port <port> [^<]*\(alias: -UIPort\) \(default: 10000\) \[PEERSTER_UI_PORT]/,
     );

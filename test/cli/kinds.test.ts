@@ -181,6 +181,7 @@ test.each<LinkFault>([
   ...SELECTIONS.map((on) => ({ on, fault: { kind: 'linkFailure' } }) as const),
 ])(
   'the fault %j produces the same run whether it is specified in a network file, through the API or on the command line',
+  { tags: ['slow'] },
   async (linkFault) => {
     const fromFile = await runOverApi(
       formatBaseWith({
@@ -277,6 +278,7 @@ async function runOnCommandLine(
 
 test.each(Object.entries<{ readonly fields: FieldDefinitions }>(ASSERTION_KINDS))(
   'the assertion %s has the same result whether it is specified in a network file, through the API or on the command line',
+  { tags: ['slow'] },
   async (kind, { fields }) => {
     const assertion = { kind, ...generateValue(fields) } as Assertion;
     const hasMembership = isAboutMembership(assertion);

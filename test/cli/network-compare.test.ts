@@ -57,7 +57,9 @@ describe('peerster network run --compare', () => {
     for (const { stdout } of [both, single]) expect(stdout).toMatch(/^all messages were delivered instantly/m);
   });
 
-  test('the text and HTML reports point out which strategy accepts rumors out of order', async () => {
+  test('the text and HTML reports point out which strategy accepts rumors out of order', {
+    tags: ['slow'],
+  }, async () => {
     const strategy = file('any-order.ts', "export const order = 'any';\nexport default () => ({});\n");
     const path = file('order.yaml', NETWORK);
     const remark = 'rumors count as delivered on arrival because the dissemination strategy accepts them out of order';
@@ -69,7 +71,7 @@ describe('peerster network run --compare', () => {
     expect(readFileSync(page, 'utf8')).toContain(`<p>${remark}</p>`);
   });
 
-  test('--compare runs every strategy with the same topology, seeds and workload', async () => {
+  test('--compare runs every strategy with the same topology, seeds and workload', { tags: ['slow'] }, async () => {
     const { io } = await run(
       file('json.yaml', NETWORK),
       '--compare',
@@ -98,7 +100,9 @@ describe('peerster network run --compare', () => {
     );
   });
 
-  test('--compare fails if one strategy violates an assertion, and prints a command that reproduces the failure', async () => {
+  test('--compare fails if one strategy violates an assertion, and prints a command that reproduces the failure', {
+    tags: ['slow'],
+  }, async () => {
     const path = file('late.yaml', NETWORK.replace('[noneLost]', '[{packetsPerDelivery: {atMost: 5}}]'));
     const { status, io } = await run(path, '--compare', 'tree,mongering');
     expect(status).toBe(1);

@@ -30,7 +30,9 @@ export default (node) => {
 const network = (strategy: string) =>
   `nodes: 3\ntopology: ring\nstrategy: { module: ./${strategy}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
-test("with the push-sum averaging strategy, every node's estimate converges to the mean and the variance halves in each round", async () => {
+test("with the push-sum averaging strategy, every node's estimate converges to the mean and the variance halves in each round", {
+  tags: ['slow'],
+}, async () => {
   const { io } = await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json');
   const { runs } = JSON.parse(io.stdout) as {
     readonly runs: readonly { readonly report: NetworkReport }[];

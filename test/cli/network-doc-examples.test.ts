@@ -9,6 +9,7 @@ const STRATEGIES = codeBlocksIn('ts').filter(({ page }) => page === 'docs/guides
 
 test.each(codeBlocksIn('yaml'))(
   'the network file $name from the documentation runs successfully',
+  { tags: ['slow'] },
   async ({ name, text }) => {
     const path = directory.write(`${name}/network.yaml`, text);
     const strategy = STRATEGIES.find((one) => text.includes('parameters:') === one.text.includes('parameters'));

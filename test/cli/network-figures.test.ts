@@ -40,7 +40,7 @@ function readCsv(name: string): Record<string, string | undefined>[] {
   return rows.map((row) => Object.fromEntries(header.map((column, at) => [column, row[at]])));
 }
 
-test.each([1, 6])('all reports show the same figures for %i runs', async (runs) => {
+test.each([1, 6])('all reports show the same figures for %i runs', { tags: ['slow'] }, async (runs) => {
   const common = [write('figures.yaml', NETWORK), '--runs', String(runs)];
   const outputs = ['html', 'deliveries', 'junit'].flatMap((kind) => [`--${kind}`, join(directory, kind)]);
   const text = (await run('network', 'run', ...common, ...outputs)).io.stdout;

@@ -30,7 +30,9 @@ describe('peerster network run', () => {
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
   });
 
-  test('network run simulates link delays with microsecond precision and counts headers toward the bandwidth', async () => {
+  test('network run simulates link delays with microsecond precision and counts headers toward the bandwidth', {
+    tags: ['slow'],
+  }, async () => {
     const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // At this bandwidth, 74 bytes take 0.01 ms.
     const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
     expect((await network('run', path, '--json')).io.stdout).toMatch(/"completion": ?0\.33,/);
@@ -134,6 +136,7 @@ describe('peerster network run', () => {
 
   test.each([{ flags: ['--runs', '4'] }, { flags: ['--runs', '4', '--compare', 'tree,mongering'] }])(
     'the HTML report of a failed run has a command that repeats the same failure ($flags)',
+    { tags: ['slow'] },
     async ({ flags }) => {
       const path = file('lossy.yaml', PASSING_NETWORK.replace('5 s', '150 ms'));
       const html = join(directory, 'lossy.html');
@@ -189,7 +192,9 @@ describe('peerster network run', () => {
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot write /dev/full: ENOSPC')]);
   });
 
-  test('--digest prints the same digest for the same seed, with or without --invariants', async () => {
+  test('--digest prints the same digest for the same seed, with or without --invariants', {
+    tags: ['slow'],
+  }, async () => {
     const path = file('digest.yaml', PASSING_NETWORK.replace('20 ms', '20-80 ms'));
     const digests = async (...flags: string[]) => {
       const { status, io } = await network('run', path, '--runs', '2', '--digest', ...flags);

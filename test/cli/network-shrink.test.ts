@@ -20,7 +20,9 @@ assert: [inOrder, {delivered: {within: 1 s}}]
 `;
 
 describe('peerster network shrink', () => {
-  test('the shrink command suggested by a failed run writes a smaller file that fails the same way', async () => {
+  test('the shrink command suggested by a failed run writes a smaller file that fails the same way', {
+    tags: ['slow'],
+  }, async () => {
     const path = file('fails.yaml', FAILING_NETWORK);
     const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700');
     const command = /^to find a minimal reproduction, run: peerster network (shrink .*)\n$/m.exec(
@@ -106,7 +108,9 @@ assert: {delivered: {within: 1 s}}
     expect(readFileSync(path, 'utf8')).toBe(FAILING_NETWORK);
   });
 
-  test('shrink writes a valid network file even if the network name contains a newline', async () => {
+  test('shrink writes a valid network file even if the network name contains a newline', {
+    tags: ['slow'],
+  }, async () => {
     const to = join(directory, 'small-named.yaml');
     await network(
       'shrink',

@@ -23,7 +23,9 @@ beforeEach(() => {
 const results = (): string => join(directory, 'results');
 const table = (): readonly string[] => readFileSync(join(results(), 'runs.csv'), 'utf8').trimEnd().split('\n');
 
-test('sweep writes one row per run with its parameter values, outcome and failed assertions', async () => {
+test('sweep writes one row per run with its parameter values, outcome and failed assertions', {
+  tags: ['slow'],
+}, async () => {
   const { status, io } = await sweep(
     file,
     '--vary',
@@ -101,7 +103,9 @@ test('a run within a parameter sweep has the same metrics as network run with th
   );
 });
 
-test('sweep merge combines shards numbered from 0 or 1 and reports the missing shards', async () => {
+test('sweep merge combines shards numbered from 0 or 1 and reports the missing shards', {
+  tags: ['slow'],
+}, async () => {
   const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--output-dir', results()];
   expect((await sweep(...flags, '--shard', '1/3')).io.stdout).toContain(
     'lab, shard 1 of 3: complete; missing: 4 runs in shards 2, 3 of 3',
@@ -267,7 +271,9 @@ test('sweep --until stops at the same point regardless of the number of jobs and
   expect(readFileSync(join(shards, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
 });
 
-test('sweep --until leaves existing runs out of the tables if they are not needed to reach the target precision', async () => {
+test('sweep --until leaves existing runs out of the tables if they are not needed to reach the target precision', {
+  tags: ['slow'],
+}, async () => {
   await sweep(file, '--runs', '40', '--output-dir', results());
   expect(table()).toHaveLength(1 + 40);
   expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain(
@@ -276,7 +282,9 @@ test('sweep --until leaves existing runs out of the tables if they are not neede
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('sweep prints a reproduction command for runs that throw an error and completes the other runs', async () => {
+test('sweep prints a reproduction command for runs that throw an error and completes the other runs', {
+  tags: ['slow'],
+}, async () => {
   writeFileSync(
     join(directory, 'strategy.ts'),
     "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n",

@@ -49,7 +49,9 @@ test('a loop neither fails nor advances the clock if its message is filtered out
   expect((await Promise.all(reads)).map((message) => message?.text)).toEqual(['second', 'second', 'first', 'first']);
 });
 
-test('a loop fails if its message needs the clock, and next() then receives the message', async () => {
+test('a loop fails if its message needs the clock, and next() then receives the message', {
+  tags: ['slow'],
+}, async () => {
   const network = await openCluster();
   const [n1, n2, n3] = [network.node('n1'), network.node('n2'), network.node('n3')];
   const rumors = await open(n2.watch(QUICK));

@@ -87,7 +87,9 @@ describe('Network and Node', () => {
     expect(await first.versionVector()).toEqual({ n2: 1 });
   });
 
-  test('virtual time advances only while a watch is waiting for messages, so runs are deterministic', async () => {
+  test('virtual time advances only while a watch is waiting for messages, so runs are deterministic', {
+    tags: ['slow'],
+  }, async () => {
     const run = async (): Promise<unknown> => {
       const network = await openNetwork({ topology: 'ring', nodes: 5, seed: 7n });
       const inbox = await network.node('n3').watch();
@@ -184,7 +186,9 @@ describe('Network and Node', () => {
   });
 });
 
-test('an upload that fails or is aborted rejects with the original error, and the file is not shared', async () => {
+test('an upload that fails or is aborted rejects with the original error, and the file is not shared', {
+  tags: ['slow'],
+}, async () => {
   const { address, networks } = await startTestServer();
   await networks.createNetwork(LINE);
   const node = Node.connect(address, { node: 'n1' });

@@ -96,12 +96,16 @@ describe.each([
   ['over gRPC', async (options: NetworkOptions) => Network.open((await startTestServer()).address, '', options)],
   ['in process', (options: NetworkOptions) => Network.create(connectInProcess(), toCreateRequest(options))],
 ])('EventLoop %s', (_, open) => {
-  test.each(SCENARIOS)('$name', async ({ network: { cluster, ...options }, steps, trace = [], error = '^$' }) => {
-    await using network = await open({ ...options, seed: 1, delay: 0, ...(cluster && { join: ['n1'] }) });
-    if (cluster) await network.awaitConverged();
-    await using loop = new EventLoop(network);
-    const interpreter = new Interpreter(network, loop, await loop.time());
-    expect(await interpreter.run(steps).then(() => '', String)).toMatch(new RegExp(error));
-    expect(interpreter.trace).toEqual(trace);
-  });
+  test.each(SCENARIOS)(
+    '$name',
+    { tags: ['slow'] },
+    async ({ network: { cluster, ...options }, steps, trace = [], error = '^$' }) => {
+      await using network = await open({ ...options, seed: 1, delay: 0, ...(cluster && { join: ['n1'] }) });
+      if (cluster) await network.awaitConverged();
+      await using loop = new EventLoop(network);
+      const interpreter = new Interpreter(network, loop, await loop.time());
+      expect(await interpreter.run(steps).then(() => '', String)).toMatch(new RegExp(error));
+      expect(interpreter.trace).toEqual(trace);
+    },
+  );
 });

@@ -43,7 +43,7 @@ describe('the outputs of handlers', () => {
     expect(received).toEqual(new Set([1, 2, 3]));
   });
 
-  test('the trace has the log lines before a condition reads it, and after a failure', async () => {
+  test('the trace has the log lines before a condition reads it, and after a failure', { tags: ['slow'] }, async () => {
     await using network = await openNetwork();
     await using loop = new EventLoop(network);
     const start = await loop.time();

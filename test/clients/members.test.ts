@@ -12,7 +12,9 @@ async function openCluster(file = 'join: n1\nnodes: 4\nencrypted: true') {
 }
 
 describe('Node membership methods', () => {
-  test('watchMembers yields a snapshot and each change with its reason, and advances time only that far', async () => {
+  test('watchMembers yields a snapshot and each change with its reason, and advances time only that far', {
+    tags: ['slow'],
+  }, async () => {
     const network = await openCluster();
     const [n1, n3] = [network.node('n1'), network.node('n3')];
     const watch = n1.watchMembers();

@@ -47,35 +47,42 @@ describe.each([
   { cluster: 'test', storage: false },
   { cluster: 'test', storage: true },
 ])('with %o', (options) => {
-  test.each(seeds(2))('watches deliver what ListMessages returns across restarts (seed %i)', async (seed) => {
-    const registry = new NetworkRegistry(undefined, ['emulated']);
-    const request = toCreateRequest({ topology: 'line', nodes: NAMES.length, seed, ...options });
-    const network = await Network.create(connectToRegistry(registry), request, {});
-    const engine = registry.find(network.name).engine as EmulatedEngine;
-    onTestFinished(() => network.close());
-    const node = network.node(WATCHED);
-    const readers = [await node.watch(), await network.watch()].map((watch) => ({ watch, read: [] as NodeMessage[] }));
-    const random = new Random(seed);
-    for (let round = 0; round < ROUNDS; round++) {
-      await disturb(network, engine, random);
-      await node.send(`end of round ${round}`);
-      await network.awaitConverged();
-      const listed: string[] = [];
-      for await (const message of node.messages()) listed.push(identify(message));
-      for (const { watch, read } of readers) {
-        read.push(...(await readUntil(watch, `end of round ${round}`)));
-        // A watch in a cluster delivers each rumor once. Any other watch repeats the whole log after a reset.
-        const reset = read.findLastIndex(({ kind }) => kind === MessageKind.MESSAGE_KIND_RESET);
-        const delivered = options.cluster
-          ? read.map(identify).filter((each) => listed.includes(each))
-          : read.slice(reset + 1).map(identify);
-        expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
-        const rumors = read.filter(({ kind }) => kind === MessageKind.MESSAGE_KIND_RUMOR).map(identify);
-        const duplicates = rumors.filter((rumor, at) => rumors.indexOf(rumor) !== at);
-        expect(options.cluster ? duplicates : [], replayHint(seed)).toEqual([]);
+  test.each(seeds(2))(
+    'watches deliver what ListMessages returns across restarts (seed %i)',
+    { tags: ['slow'] },
+    async (seed) => {
+      const registry = new NetworkRegistry(undefined, ['emulated']);
+      const request = toCreateRequest({ topology: 'line', nodes: NAMES.length, seed, ...options });
+      const network = await Network.create(connectToRegistry(registry), request, {});
+      const engine = registry.find(network.name).engine as EmulatedEngine;
+      onTestFinished(() => network.close());
+      const node = network.node(WATCHED);
+      const readers = [await node.watch(), await network.watch()].map((watch) => ({
+        watch,
+        read: [] as NodeMessage[],
+      }));
+      const random = new Random(seed);
+      for (let round = 0; round < ROUNDS; round++) {
+        await disturb(network, engine, random);
+        await node.send(`end of round ${round}`);
+        await network.awaitConverged();
+        const listed: string[] = [];
+        for await (const message of node.messages()) listed.push(identify(message));
+        for (const { watch, read } of readers) {
+          read.push(...(await readUntil(watch, `end of round ${round}`)));
+          // A watch in a cluster delivers each rumor once. Any other watch repeats the whole log after a reset.
+          const reset = read.findLastIndex(({ kind }) => kind === MessageKind.MESSAGE_KIND_RESET);
+          const delivered = options.cluster
+            ? read.map(identify).filter((each) => listed.includes(each))
+            : read.slice(reset + 1).map(identify);
+          expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
+          const rumors = read.filter(({ kind }) => kind === MessageKind.MESSAGE_KIND_RUMOR).map(identify);
+          const duplicates = rumors.filter((rumor, at) => rumors.indexOf(rumor) !== at);
+          expect(options.cluster ? duplicates : [], replayHint(seed)).toEqual([]);
+        }
       }
-    }
-  });
+    },
+  );
 });
 
 test('a watch of all nodes delivers a reused ID from a node that was down when the watch started', async () => {

@@ -281,13 +281,13 @@ describe('a node that is waiting for offered messages', () => {
       STANDARD_CAPABILITIES,
     );
 
-  test('does not skip a previous epoch', () => {
+  test('does not skip a previous epoch', { tags: ['slow'] }, () => {
     const node = member().receive(a, message(2, 1, after(1, 3)));
     receiveFromBob(node, () => answerPolls(node, ann(1), 4, 1));
     expect(gapsOf(node)).toEqual([]);
   });
 
-  test('does not skip to the history start of another neighbor', () => {
+  test('does not skip to the history start of another neighbor', { tags: ['slow'] }, () => {
     const node = member();
     receiveFromBob(node, () =>
       node

@@ -85,21 +85,27 @@ describe.each<[string, NodeHarnessOptions]>([
   test.each([
     [6, ['1-4 unavailable', 5, 6, 7, 8, 9, 10]],
     [100, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]],
-  ])('a joiner waits for a briefly unreachable neighbor that retains %i messages', (maxLogEntries, expected) => {
-    const network = new Network(defaults);
-    const ann = network.start(a, { name: 'Ann', peers: [c], settings: { maxLogEntries: 3, idRecoveryTimeout: 0 } });
-    network.start(c, { name: 'Cid', peers: [a], settings: { maxLogEntries } });
-    for (let index = 0; index < 10; index++) network.run(100, publishOnce(ann));
-    network.down.add(c);
-    const joiner = network.start(b, { peers: [a, c] });
-    network.run(3_000);
-    expect(idsOf(joiner)).toEqual([]);
-    network.down.clear();
-    network.run(3_000);
-    expect(idsOf(joiner)).toEqual(expected);
-  });
+  ])(
+    'a joiner waits for a briefly unreachable neighbor that retains %i messages',
+    { tags: ['slow'] },
+    (maxLogEntries, expected) => {
+      const network = new Network(defaults);
+      const ann = network.start(a, { name: 'Ann', peers: [c], settings: { maxLogEntries: 3, idRecoveryTimeout: 0 } });
+      network.start(c, { name: 'Cid', peers: [a], settings: { maxLogEntries } });
+      for (let index = 0; index < 10; index++) network.run(100, publishOnce(ann));
+      network.down.add(c);
+      const joiner = network.start(b, { peers: [a, c] });
+      network.run(3_000);
+      expect(idsOf(joiner)).toEqual([]);
+      network.down.clear();
+      network.run(3_000);
+      expect(idsOf(joiner)).toEqual(expected);
+    },
+  );
 
-  test('a joiner catches up with a moving history start although another neighbor never answers', () => {
+  test('a joiner catches up with a moving history start although another neighbor never answers', {
+    tags: ['slow'],
+  }, () => {
     const network = new Network(defaults);
     const ann = publish(network.start(a, { name: 'Ann', settings: { maxLogEntries: 20 } }), 2_000);
     const joiner = network.start(b, { peers: [a, c] });
@@ -255,7 +261,7 @@ describe('history', () => {
   });
 });
 
-test('a joiner receives everything that a neighbor retains on disk', () => {
+test('a joiner receives everything that a neighbor retains on disk', { tags: ['slow'] }, () => {
   const network = new Network();
   const settings = { extensions: true, antiEntropy: 1_000, maxLogEntries: 8 };
   const ann = new StorageHarness(new TestLogDisk(), { seed: 1, settings });

@@ -34,7 +34,7 @@ test('a hub opens and closes each link in constant time', { tags: ['slow'] }, ()
   expect(costPerPeer(LARGE) / small).toBeLessThan(MAX_SLOWDOWN);
 });
 
-test('a hub evicts a spoofed address without scanning its configured peers', () => {
+test('a hub evicts a spoofed address without scanning its configured peers', { tags: ['slow'] }, () => {
   const costOfFlood = (count: number): number => {
     const spokes = peers(count).filter((each) => each !== SELF);
     const hub = new NodeHarness({ peers: spokes });

@@ -30,7 +30,9 @@ describe('sending under load', () => {
       return node.clear();
     }
 
-    test('a node with many origins checks only a sample of them against a small Status packet, and checks the rest later', () => {
+    test('a node with many origins checks only a sample of them against a small Status packet, and checks the rest later', {
+      tags: ['slow'],
+    }, () => {
       const node = nodeWithManyOrigins({ amplificationLimit: 3 });
       expect(countCalls('nextIdFor', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
       const received = new Set<string>();
@@ -41,13 +43,17 @@ describe('sending under load', () => {
       expect(received.size).toBe(1_200);
     });
 
-    test('a peer cannot make a node compare more origins by sending a Status packet with a reversed name range', () => {
+    test('a peer cannot make a node compare more origins by sending a Status packet with a reversed name range', {
+      tags: ['slow'],
+    }, () => {
       const node = nodeWithManyOrigins().receive(a, vector());
       const reversed = status([], { kind: 'range', after: 'z', upTo: 'a' });
       expect(countCalls('nextIdFor', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
     });
 
-    test('a node stops looking for rumors that a lagging peer is missing when the send window is full', () => {
+    test('a node stops looking for rumors that a lagging peer is missing when the send window is full', {
+      tags: ['slow'],
+    }, () => {
       const node = nodeWithManyOrigins();
       expect(countCalls('sentAt', () => node.receive(a, vector()))).toBeLessThan(200);
     });

@@ -82,23 +82,27 @@ describe('evicting origins', () => {
     expect(node.log.filter((line) => line.startsWith('Ann'))).toEqual(['Ann 1 x', 'Ann 2 y']);
   });
 
-  test.each(['mongering', 'tree'] as const)('two full nodes stop sending each other rumors with %s', (name) => {
-    const [left, right] = [b, a].map((other) => {
-      const settings = { extensions: 1, antiEntropy: 1_000 };
-      const node = new NodeHarness({
-        memory: MEMORY,
-        peers: [other, c],
-        settings,
-        seed: other.port,
-        strategy: BUILT_IN_STRATEGIES[name],
-      });
-      flood(node, c, `fake ${other.port}`);
-      return node.receive(other, status([], ALL_ORIGINS, Capability.bundles)).clear();
-    }) as [NodeHarness, NodeHarness];
-    connect(left, right, 200_000);
-    expect(connect(left, right, 20_000).rumors).toBe(0);
-    for (const { log } of [left, right]) expect(new Set(log).size).toBe(log.length);
-  });
+  test.each(['mongering', 'tree'] as const)(
+    'two full nodes stop sending each other rumors with %s',
+    { tags: ['slow'] },
+    (name) => {
+      const [left, right] = [b, a].map((other) => {
+        const settings = { extensions: 1, antiEntropy: 1_000 };
+        const node = new NodeHarness({
+          memory: MEMORY,
+          peers: [other, c],
+          settings,
+          seed: other.port,
+          strategy: BUILT_IN_STRATEGIES[name],
+        });
+        flood(node, c, `fake ${other.port}`);
+        return node.receive(other, status([], ALL_ORIGINS, Capability.bundles)).clear();
+      }) as [NodeHarness, NodeHarness];
+      connect(left, right, 200_000);
+      expect(connect(left, right, 20_000).rumors).toBe(0);
+      for (const { log } of [left, right]) expect(new Set(log).size).toBe(log.length);
+    },
+  );
 });
 
 describe('expiring origins', () => {

@@ -22,16 +22,20 @@ describe.each(['tree', 'mongering'] as const)('reachability with the %s strategy
     return { network, nodes, first: nodes[0] as MemoryNode, spawn, statesOf };
   }
 
-  test.each(['star', 'complete'] as const)('reports no healthy peer of a %s network as unreachable', (shape) => {
-    const { network, nodes, first, statesOf } = openNetwork(shape === 'star' ? 20 : 8, shape);
-    const seen = new Set<string>();
-    for (let second = 0; second < 600; second += 3) {
-      network.run(3_000);
-      if (second > 300 && second < 400) first.publish('hello');
-      for (const state of nodes.flatMap(statesOf)) if (second > 300 || state !== 'unknown') seen.add(state);
-    }
-    expect([...seen]).toEqual(['reachable']);
-  });
+  test.each(['star', 'complete'] as const)(
+    'reports no healthy peer of a %s network as unreachable',
+    { tags: ['slow'] },
+    (shape) => {
+      const { network, nodes, first, statesOf } = openNetwork(shape === 'star' ? 20 : 8, shape);
+      const seen = new Set<string>();
+      for (let second = 0; second < 600; second += 3) {
+        network.run(3_000);
+        if (second > 300 && second < 400) first.publish('hello');
+        for (const state of nodes.flatMap(statesOf)) if (second > 300 || state !== 'unknown') seen.add(state);
+      }
+      expect([...seen]).toEqual(['reachable']);
+    },
+  );
 
   test('detects the failure and the return of a peer in an idle network', () => {
     const { network, nodes, first, spawn, statesOf } = openNetwork(2, 'complete');

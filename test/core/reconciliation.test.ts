@@ -54,7 +54,9 @@ function exchange(first: NodeHarness, second: NodeHarness) {
 }
 
 describe('reconciliation of version vectors with 5,000 origins', () => {
-  test('two nodes with equal version vectors confirm that they are in sync with one 30-byte packet', () => {
+  test('two nodes with equal version vectors confirm that they are in sync with one 30-byte packet', {
+    tags: ['slow'],
+  }, () => {
     const [first, second] = [nodeWithOrigins(NAMES, b), nodeWithOrigins(NAMES.toReversed(), a)];
     const sent = exchange(first, second);
     expect(sent.packets).toBe(1);
@@ -137,7 +139,9 @@ describe('forged fingerprints', () => {
     expect(bytesTo(node)).toBe(0);
   });
 
-  test('version vector reconciliation eventually covers every range that differs, even though replies are rate-limited', () => {
+  test('version vector reconciliation eventually covers every range that differs, even though replies are rate-limited', {
+    tags: ['slow'],
+  }, () => {
     const node = nodeWithOrigins(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {

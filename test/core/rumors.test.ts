@@ -99,7 +99,7 @@ describe('receiving rumors', () => {
     expect(dropsOf(node)).toEqual(['out-of-window']);
   });
 
-  test('the reorder buffer evicts its oldest rumor when it reaches its count limit', () => {
+  test('the reorder buffer evicts its oldest rumor when it reaches its count limit', { tags: ['slow'] }, () => {
     const node = new NodeHarness();
     node.receive(a, rumor('Old', 2, 'late'));
     for (let at = 0; at < LIMITS.bufferedRumors; at++)
@@ -211,7 +211,9 @@ describe('origin limits', () => {
     return node.node.vector().length - before;
   }
 
-  test('one discovered peer can introduce at most half of the origins allowed for discovered peers, without affecting configured peers', () => {
+  test('one discovered peer can introduce at most half of the origins allowed for discovered peers, without affecting configured peers', {
+    tags: ['slow'],
+  }, () => {
     const node = new NodeHarness({ peers: [a] });
     const half = LIMITS.discoveredPeerOrigins / 2;
     expect(countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins)).toBe(half);

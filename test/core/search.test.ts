@@ -190,6 +190,7 @@ describe('search replies', () => {
 
   test.each([1, LIMITS.chunkMapEntries])(
     'the index of search matches evicts its oldest entries when it is full (%i chunks per file)',
+    { tags: ['slow'] },
     (chunkCount) => {
       const { node } = startSearch();
       const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);

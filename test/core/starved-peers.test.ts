@@ -86,14 +86,16 @@ describe('a neighbor without extensions', () => {
     },
   );
 
-  test('a neighbor with a full origin table still receives new messages from known origins', () => {
+  test('a neighbor with a full origin table still receives new messages from known origins', { tags: ['slow'] }, () => {
     const star = new Star(1, { settings: { extensions: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
     star.hub.receive(SOURCE, ...rumorsFromOrigins(1_000));
     expect(star.run(10_000).countDelivered(20)).toBe(21);
   });
 
-  test('a neighbor with a full origin table catches up within one anti-entropy period even if many other peers are behind', () => {
+  test('a neighbor with a full origin table catches up within one anti-entropy period even if many other peers are behind', {
+    tags: ['slow'],
+  }, () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
     star.hub.receive(SOURCE, ...rumorsFromOrigins(1_000));
@@ -135,7 +137,7 @@ test.each([1_000, 1_500, 3_000])('a neighbor catches up promptly after an outage
   expect(star.run(1_500, hasAll) && hasAll()).toBe(true);
 });
 
-test('a message that replaces a route rumor reaches all 70 neighbors of a busy node', () => {
+test('a message that replaces a route rumor reaches all 70 neighbors of a busy node', { tags: ['slow'] }, () => {
   const star = new Star(70).run(3_000);
   star.hub.receive(SOURCE, routeRumor('Ref', 1), ...[1, 2, 3, 4, 5, 6].map((id) => rumor('Bob', id, 'x')));
   star.run(3_000);

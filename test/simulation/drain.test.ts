@@ -61,7 +61,7 @@ function stop(network: MemoryNetwork, ...nodes: MemoryNode[]) {
 }
 
 describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s)', (setup) => {
-  test('hands over a burst despite packet loss', () => {
+  test('hands over a burst despite packet loss', { tags: ['slow'] }, () => {
     for (const seed of seeds(2)) {
       const { network, nodes } = start(setup, 3, { seed, loss: 0.02 });
       publish(nodes[2], BURST);
@@ -70,7 +70,7 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
     }
   });
 
-  test('does not rely on a neighbor that stops at the same time', () => {
+  test('does not rely on a neighbor that stops at the same time', { tags: ['slow'] }, () => {
     const { network, nodes, spawn } = start(setup, 3);
     publish(nodes[1], BURST);
     network.run(10_000);

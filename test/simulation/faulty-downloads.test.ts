@@ -123,7 +123,9 @@ function checkDownload(
 }
 
 describe('downloads under network faults', () => {
-  test('every download either completes with the correct bytes or fails with a timeout that names the cause', () => {
+  test('every download either completes with the correct bytes or fails with a timeout that names the cause', {
+    tags: ['slow'],
+  }, () => {
     const ends = { running: 0, assembling: 0, done: 0, failed: 0 };
     for (const seed of seeds(3)) {
       const run = new DownloadScenario(seed);

@@ -186,6 +186,7 @@ function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, ro
 describe('TrafficChecker with one faulty node', () => {
   test.each(BUGS)(
     'TrafficChecker reports a protocol violation (requirement %s) and blames only the faulty node if that node %s',
+    { tags: ['slow'] },
     (requirement, _description, make) => {
       const { all: violations } = runWithBug(make, ROUNDS[requirement] ?? 20);
       const shown = formatViolations(violations).join('\n');

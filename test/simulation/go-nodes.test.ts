@@ -21,7 +21,9 @@ const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
 );
 
 describe('the largest version vector that a Go node can send', () => {
-  test('an emulated Go node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', () => {
+  test('an emulated Go node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', {
+    tags: ['slow'],
+  }, () => {
     const network = new MemoryNetwork(1);
     const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: true } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });

@@ -71,7 +71,7 @@ describe.each([
   test.each([
     [9_000, 4_000, 8_900],
     [1_500, 1_201, 1_400],
-  ])('at an MTU of %i, a large transfer uses bundles of %i to %i bytes', (limit, min, max) => {
+  ])('at an MTU of %i, a large transfer uses bundles of %i to %i bytes', { tags: ['slow'] }, (limit, min, max) => {
     const { network, seen, sent } = open(mtu(limit), { strategyFactory: BUILT_IN_STRATEGIES.tree });
     const contents = Array.from({ length: 4_000 }, (_, at) => createContent(`${at}`.padEnd(200, '.')));
     network.act(0, (node) => node.publishBatch(contents));
@@ -146,7 +146,9 @@ describe.each([
   });
 });
 
-test('two nodes whose version vectors both exceed the MTU find out that they can exchange fragments', () => {
+test('two nodes whose version vectors both exceed the MTU find out that they can exchange fragments', {
+  tags: ['slow'],
+}, () => {
   const network = new MemoryNetwork(1);
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index }));
   const source = network.peer(9);

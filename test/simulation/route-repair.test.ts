@@ -101,7 +101,7 @@ describe('route repair', () => {
       }
     });
 
-  test('a private message crosses a relay that restarted without its state', () => {
+  test('a private message crosses a relay that restarted without its state', { tags: ['slow'] }, () => {
     for (const seed of seeds(10)) {
       const network = open(5, line(5), seed);
       network.run(1_000);
@@ -165,7 +165,7 @@ describe('route repair', () => {
     expect(search.fullMatchCount).toBe(1);
   });
 
-  test('a download from a node that has published nothing survives the loss of a relay', () => {
+  test('a download from a node that has published nothing survives the loss of a relay', { tags: ['slow'] }, () => {
     const network = open(6, ring(6));
     network.run(1_000);
     const bytes = seededBytes(2_000_000, 1);

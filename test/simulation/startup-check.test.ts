@@ -71,17 +71,21 @@ describe('StartupCheck', () => {
     expect(node.startupWait).toEqual({ kind: 'relink' });
   });
 
-  test.each([0, 0.1])('waits for the history if several empty nodes start together (packet loss %d)', (loss) => {
-    const { network, start, awaitReady } = createCluster([0, 1, 2, 3], loss);
-    publish(start(0), 2_000);
-    for (const member of [start(1), start(2), start(3)]) {
-      awaitReady(member);
-      expect(member.texts()).toHaveLength(2_000);
-    }
-    expect(network.now).toBeLessThan(15_000);
-  });
+  test.each([0, 0.1])(
+    'waits for the history if several empty nodes start together (packet loss %d)',
+    { tags: ['slow'] },
+    (loss) => {
+      const { network, start, awaitReady } = createCluster([0, 1, 2, 3], loss);
+      publish(start(0), 2_000);
+      for (const member of [start(1), start(2), start(3)]) {
+        awaitReady(member);
+        expect(member.texts()).toHaveLength(2_000);
+      }
+      expect(network.now).toBeLessThan(15_000);
+    },
+  );
 
-  test('reads a version vector that has several pages', () => {
+  test('reads a version vector that has several pages', { tags: ['slow'] }, () => {
     const { network, start, awaitReady } = createCluster([0]);
     for (let index = 0; index < 6; index++) publish(start(index, { maxStatusPartBytes: 64 }), 50);
     network.run(10_000);
@@ -90,33 +94,37 @@ describe('StartupCheck', () => {
     expect(joiner.texts()).toHaveLength(300);
   });
 
-  test.each([true, false])('waits for the origins that all neighbors have removed (retained: %s)', (isRetained) => {
-    const { network, start, awaitReady } = createCluster([0], 0.02);
-    const settings = { originExpiry: 8_000, minNeighbors: 1 };
-    const seed = start(0, { ...settings, maxLogEntries: 2 });
-    if (isRetained) start(1, settings);
-    const texts = Array.from({ length: 40 }, (_, at) => `ended ${at}`);
-    for (const [at, text] of texts.entries()) {
-      const member = start(at + 3, { ...settings, joinHistory: 0 });
-      member.publish(text);
-      network.run(2_000);
-      member.stop();
-    }
-    publish(seed, 2);
-    network.run(30_000);
-    expect(seed.node.vector()).toHaveLength(1);
-    const joiner = start(2, settings);
-    awaitReady(joiner);
-    // A gap has no text.
-    const expected = [...texts.map((text) => (isRetained ? text : '')), ...seed.texts()].sort();
-    expect([...joiner.texts()].sort()).toEqual(expected);
-    network.run(20_000);
-    const { sentBytes } = network;
-    network.run(20_000);
-    expect(network.sentBytes - sentBytes).toBeLessThan(12_000);
-    expect(joiner.texts()).toHaveLength(expected.length);
-    expect(joiner.node.vector()).toHaveLength(isRetained ? 41 : 1);
-  });
+  test.each([true, false])(
+    'waits for the origins that all neighbors have removed (retained: %s)',
+    { tags: ['slow'] },
+    (isRetained) => {
+      const { network, start, awaitReady } = createCluster([0], 0.02);
+      const settings = { originExpiry: 8_000, minNeighbors: 1 };
+      const seed = start(0, { ...settings, maxLogEntries: 2 });
+      if (isRetained) start(1, settings);
+      const texts = Array.from({ length: 40 }, (_, at) => `ended ${at}`);
+      for (const [at, text] of texts.entries()) {
+        const member = start(at + 3, { ...settings, joinHistory: 0 });
+        member.publish(text);
+        network.run(2_000);
+        member.stop();
+      }
+      publish(seed, 2);
+      network.run(30_000);
+      expect(seed.node.vector()).toHaveLength(1);
+      const joiner = start(2, settings);
+      awaitReady(joiner);
+      // A gap has no text.
+      const expected = [...texts.map((text) => (isRetained ? text : '')), ...seed.texts()].sort();
+      expect([...joiner.texts()].sort()).toEqual(expected);
+      network.run(20_000);
+      const { sentBytes } = network;
+      network.run(20_000);
+      expect(network.sentBytes - sentBytes).toBeLessThan(12_000);
+      expect(joiner.texts()).toHaveLength(expected.length);
+      expect(joiner.node.vector()).toHaveLength(isRetained ? 41 : 1);
+    },
+  );
 
   test('passes during continuous publishing', () => {
     const { network, start } = createCluster([0, 1]);

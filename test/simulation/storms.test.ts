@@ -8,6 +8,7 @@ const SEEDS = seeds(2);
 describe('networks under packet loss, duplication, reordering, partitions, churn and crashes', () => {
   test.each(['mongering', 'tree'])(
     'every rumor that survives the crashes reaches all running nodes once and in order, and the run is deterministic (%s)',
+    { tags: ['slow'] },
     async (name) => {
       const strategy = await findStrategy(name);
       const digests = new Set<string>();

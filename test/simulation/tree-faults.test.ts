@@ -108,6 +108,7 @@ class FaultyNetwork {
 describe('tree strategy under faults', () => {
   test.each(seeds(1))(
     'the tree strategy delivers pending messages within about one anti-entropy interval after a partition heals (seed %i)',
+    { tags: ['slow'] },
     async (seed) => {
       const network = new FaultyNetwork(seed);
       await network.run(3_000);
@@ -120,6 +121,7 @@ describe('tree strategy under faults', () => {
 
   test.each(seeds(1))(
     'the tree strategy delivers messages within about one anti-entropy interval while a tenth of the nodes crash and restart (seed %i)',
+    { tags: ['slow'] },
     async (seed) => {
       const network = new FaultyNetwork(seed);
       await network.run(3_000);

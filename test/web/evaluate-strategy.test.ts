@@ -36,14 +36,18 @@ test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redunda
   );
 });
 
-test('a strategy that sends every rumor three times passes the 20% packet loss challenge', async () => {
+test('a strategy that sends every rumor three times passes the 20% packet loss challenge', {
+  tags: ['slow'],
+}, async () => {
   const sendThreeTimes: StrategyFactory = (node) => ({
     onRumor: (...rumor) => [0, 100, 200].forEach((ms) => node.after(ms, () => flood(node).onRumor?.(...rumor))),
   });
   expect((await evaluateStrategy({ default: sendThreeTimes }, lossy)).diagnosis).toBeUndefined();
 });
 
-test('a strategy that learns a spanning tree for each publisher passes the challenge that allows at most 32 packets', async () => {
+test('a strategy that learns a spanning tree for each publisher passes the challenge that allows at most 32 packets', {
+  tags: ['slow'],
+}, async () => {
   const tree: StrategyFactory = (node) => {
     const pruned = new Set<string>();
     const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;
@@ -59,7 +63,9 @@ test('a strategy that learns a spanning tree for each publisher passes the chall
   expect((await evaluateStrategy({ default: tree }, efficient)).diagnosis).toBeUndefined();
 });
 
-test('evaluateStrategy rejects forwarding loops, async callbacks and calls to connect', async () => {
+test('evaluateStrategy rejects forwarding loops, async callbacks and calls to connect', {
+  tags: ['slow'],
+}, async () => {
   const evaluate = (strategy: StrategyFactory) => evaluateStrategy({ default: strategy }, lossless);
   const echo: StrategyFactory = (node) => ({
     ...flood(node),

@@ -58,7 +58,7 @@ function countCrossings(positions: readonly Position[], links: readonly Link[]):
 }
 
 describe('ForceLayout', () => {
-  test('ForceLayout draws a grid without crossing links', () => {
+  test('ForceLayout draws a grid without crossing links', { tags: ['slow'] }, () => {
     expect(countCrossings(layOut(graph(100, grid(10))), grid(10))).toBe(0);
   });
 

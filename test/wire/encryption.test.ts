@@ -283,7 +283,7 @@ describe('EncryptionLayer', () => {
     expect(b.received.length).toBeLessThan(40);
   });
 
-  test('bounds the packets that wait for a handshake, and the number of peers', () => {
+  test('bounds the packets that wait for a handshake, and the number of peers', { tags: ['slow'] }, () => {
     const network = new TappedNetwork(1);
     const [a, b] = [new Station(network, 0), new Station(network, 1)];
     for (const text of numbers(LIMITS.handshakePackets + 1)) a.send(text, 1);
@@ -562,7 +562,7 @@ describe('an encrypted cluster', () => {
     expect(network.captured.filter(({ to, kind }) => to === OUTSIDER && kind !== 'helloReply')).toEqual([]);
   });
 
-  test('delivers every message and reports no failure while the key is rotated under load', () => {
+  test('delivers every message and reports no failure while the key is rotated under load', { tags: ['slow'] }, () => {
     const { network, nodes } = startCluster();
     network.run(3_000);
     const changes: unknown[] = [];

@@ -31,7 +31,7 @@ describe('MemorySegments', () => {
     expect(plain?.retained.length).toBeGreaterThan(1_024);
   });
 
-  test('finds messages by ID while whole segments are sealed and evicted', () => {
+  test('finds messages by ID while whole segments are sealed and evicted', { tags: ['slow'] }, () => {
     const [log, segments] = [new MessageLog(70_000), new MemorySegments()];
     log.keepIn(segments);
     for (let id = 1; id <= 140_000; id++)

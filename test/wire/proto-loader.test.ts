@@ -48,11 +48,11 @@ function checkRandomPackets(check: (packet: WirePacket, form: Dialect) => void):
 }
 
 describe('the UDP codec and @grpc/proto-loader', () => {
-  test('proto-loader decodes every field that the codec encodes', () => {
+  test('proto-loader decodes every field that the codec encodes', { tags: ['slow'] }, () => {
     checkRandomPackets(expectLoaderToDecode);
   });
 
-  test('the codec decodes every field that proto-loader encodes', () => {
+  test('the codec decodes every field that proto-loader encodes', { tags: ['slow'] }, () => {
     checkRandomPackets(expectCodecToDecode);
   });
 

@@ -22,6 +22,7 @@ def short_stall_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"peerster.{client}.watch.STALL_TIMEOUT_SECONDS", STALL_SECONDS)
 
 
+@pytest.mark.slow
 def test_idle_threads_neither_fail_nor_advance_the_clock(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=3, membership=True)
     network.await_converged()

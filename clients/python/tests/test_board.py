@@ -5,9 +5,12 @@ from __future__ import annotations
 import itertools
 from pathlib import Path
 
+import pytest
+
 from peerster import Node
 
 
+@pytest.mark.slow
 def test_watch_yields_every_delivery_once_across_node_and_reader_restarts(tmp_path: Path) -> None:
     with (
         Node.start("n1", cluster="board", data=tmp_path / "n1") as n1,

@@ -74,6 +74,7 @@ def run_chatter(create_network: StartNetwork, seed: int, engine: EngineName = "e
     return tuple(trace)
 
 
+@pytest.mark.slow
 def test_a_seed_determines_the_trace(create_network: StartNetwork) -> None:
     with ThreadPoolExecutor(4) as threads:  # Concurrent runs load both the client and the server.
         *same, other = threads.map(partial(run_chatter, create_network), [7] * 20 + [8])
@@ -110,6 +111,7 @@ def test_a_token_that_handlers_pass_on_arrives_at_a_reproducible_time(create_net
     assert len({run() for _ in range(4)}) == 1
 
 
+@pytest.mark.slow
 def test_the_application_follows_a_standalone_node_through_a_restart() -> None:
     with Node.start("alice", cluster="demo") as node:
         threads = set(threading.enumerate())

@@ -7,6 +7,7 @@ import pytest
 from peerster.testing import StartNode, describe_failure
 
 
+@pytest.mark.slow
 def test_failure_report_includes_the_output_of_the_last_call(peerster_node: StartNode) -> None:
     node = peerster_node()
     for number in range(200):  # The output and the response travel separately, so a single call rarely shows a race.
@@ -15,6 +16,7 @@ def test_failure_report_includes_the_output_of_the_last_call(peerster_node: Star
         assert output.endswith(f"CLIENT MESSAGE message {number}")
 
 
+@pytest.mark.slow
 def test_failed_test_reports_node_output_and_stops_its_nodes(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import os
@@ -64,6 +66,7 @@ def test_failed_test_reports_timeline_missing_rumors_and_rerun_command(pytester:
     result.assert_outcomes(failed=1)
 
 
+@pytest.mark.slow
 def test_traceback_ends_at_the_call_in_the_test(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
@@ -77,6 +80,7 @@ def test_traceback_ends_at_the_call_in_the_test(pytester: pytest.Pytester) -> No
     pytester.runpytest_inprocess("--full-trace").stdout.fnmatch_lines(["*errors.py*"])
 
 
+@pytest.mark.slow
 def test_watch_times_out_by_default(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pytest_peerster._factory._DEFAULT_TIMEOUT_SECONDS", 0.2)
     pytester.makepyfile("""
@@ -86,6 +90,7 @@ def test_watch_times_out_by_default(pytester: pytest.Pytester, monkeypatch: pyte
     pytester.runpytest_inprocess().stdout.fnmatch_lines(["E *TIMED_OUT*"])
 
 
+@pytest.mark.slow
 def test_report_notes_an_unreachable_network(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
@@ -98,6 +103,7 @@ def test_report_notes_an_unreachable_network(pytester: pytest.Pytester) -> None:
     result.assert_outcomes(failed=1)
 
 
+@pytest.mark.slow
 def test_xdist_workers_share_the_seed(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_prints_the_seed(peerster_seed):
@@ -126,6 +132,7 @@ FILE = """
 """
 
 
+@pytest.mark.slow
 def test_options_override_the_engine_and_seed_of_a_network_file(pytester: pytest.Pytester) -> None:
     pytester.makefile(".yaml", net=FILE)
     pytester.makepyfile("""
@@ -141,6 +148,7 @@ def test_options_override_the_engine_and_seed_of_a_network_file(pytester: pytest
     )
 
 
+@pytest.mark.slow
 def test_downloads_do_not_modify_the_project_directory(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import os
@@ -177,6 +185,7 @@ def test_network_fixtures_start_a_self_organizing_cluster(pytester: pytest.Pytes
     pytester.runpytest_inprocess().assert_outcomes(passed=2)
 
 
+@pytest.mark.slow
 def test_asyncio_fixtures_start_report_and_stop_nodes_and_networks(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import asyncio

@@ -8,6 +8,8 @@ import subprocess
 import sys
 import time
 
+import pytest
+
 HARNESS = """
 import time
 import peerster
@@ -19,6 +21,7 @@ time.sleep(600)
 EXIT_TIMEOUT_SECONDS = 5.0
 
 
+@pytest.mark.slow
 def test_killed_harness_leaves_no_processes() -> None:
     mark = str(os.getpid())
     env = {**os.environ, "TEST_MARK": mark}

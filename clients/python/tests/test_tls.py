@@ -58,6 +58,7 @@ def send_error(address: str, **options: str | Path) -> PeersterError:
     return refused.value
 
 
+@pytest.mark.slow
 def test_client_files_work_at_an_address_that_is_not_in_the_certificate(servers: Servers, tmp_path: Path) -> None:
     node, directory = servers.alice, servers.directory
     files = copy(directory, tmp_path / "files")
@@ -162,6 +163,7 @@ def test_invalid_certificate_file_fails_before_connecting(servers: Servers, tmp_
     assert refused.value.reason == "INVALID_CREDENTIALS"
 
 
+@pytest.mark.slow
 def test_tls_watch_resumes_after_disconnects_and_fails_on_an_untrusted_server(servers: Servers) -> None:
     node, directory = servers.alice, servers.directory
     proxy = Proxy(node.address)
@@ -177,6 +179,7 @@ def test_tls_watch_resumes_after_disconnects_and_fails_on_an_untrusted_server(se
     proxy.close()
 
 
+@pytest.mark.slow
 def test_watch_resumes_after_a_silent_connection_loss(servers: Servers, monkeypatch: pytest.MonkeyPatch) -> None:
     short = {"grpc.keepalive_time_ms": 1_000, "grpc.keepalive_timeout_ms": 3_000, "grpc.http2.ping_timeout_ms": 3_000}
     assert short.keys() <= dict(TLS_OPTIONS).keys()
@@ -191,6 +194,7 @@ def test_watch_resumes_after_a_silent_connection_loss(servers: Servers, monkeypa
     proxy.close()
 
 
+@pytest.mark.slow
 def test_client_completes_a_handshake_that_takes_longer_than_the_maximum_backoff(servers: Servers) -> None:
     slow = Proxy(servers.alice.address, delay=1.5)
     with Node(slow.address, tls=servers.directory) as client:

@@ -146,6 +146,7 @@ def test_reading_a_closed_watch_does_not_advance_virtual_time(create_network: St
         assert network.advance(0) == start
 
 
+@pytest.mark.slow
 def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
     peerster_node: StartNode,
 ) -> None:

@@ -51,7 +51,7 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   },
 );
 
-test('a caller cannot raise its scope with the peerster-scope header', async () => {
+test('a caller cannot raise its scope with the peerster-scope header', { tags: ['slow'] }, async () => {
   const { server, directory } = await startSecureServer();
   const client = connectWith(server.address, await makeClientDirectory(directory, 'write'), '', {
     'peerster-scope': 'admin',
@@ -69,7 +69,9 @@ test('a caller can lower its scope with the peerster-scope header, as the networ
     await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test('the server gives the reason when it rejects a plaintext call or a missing, untrusted or expired certificate', async () => {
+test('the server gives the reason when it rejects a plaintext call or a missing, untrusted or expired certificate', {
+  tags: ['slow'],
+}, async () => {
   const { server, directory } = await startSecureServer();
   const other = await startSecureServer();
   const foreign = await makeClientDirectory(other.directory, 'admin');

@@ -62,7 +62,7 @@ async function startSecureWeb(port?: number) {
 test.each([
   ['on the gRPC port', undefined],
   ['on a separate port', 0],
-])('HTTPS calls %s require a certificate with a sufficient scope', async (_, port) => {
+])('HTTPS calls %s require a certificate with a sufficient scope', { tags: ['slow'] }, async (_, port) => {
   const { web, directory, server } = await startSecureWeb(port);
   expect(web.url).toMatch(/^https:/);
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;

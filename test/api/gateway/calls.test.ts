@@ -76,7 +76,7 @@ test('the gateway rejects invalid Unicode instead of replacing it', async () => 
   expect(control.log.end).toBe(0);
 });
 
-test('the gateway enforces the same request size limit as gRPC', async () => {
+test('the gateway enforces the same request size limit as gRPC', { tags: ['slow'] }, async () => {
   const { client, web } = await startWebServer();
   const text = 'x'.repeat(4 * 1_024 * 1_024);
   await expect(client.sendMessage({ text })).rejects.toMatchObject({ code: Status.RESOURCE_EXHAUSTED });

@@ -172,7 +172,9 @@ async function connectTo(answer: RequestListener): Promise<Socket> {
   return connect((http.address() as AddressInfo).port, '127.0.0.1');
 }
 
-test('the web server responds with 408 and closes the connection when a request body stalls', async () => {
+test('the web server responds with 408 and closes the connection when a request body stalls', {
+  tags: ['slow'],
+}, async () => {
   const socket = await connectTo(
     (request, response) =>
       void text(request).then(

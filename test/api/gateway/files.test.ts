@@ -21,7 +21,7 @@ beforeEach(async () => {
 const put = (url: string, name: string, body: string | Uint8Array) =>
   sendRequest(`${url}/files/${name}`, { method: 'PUT', body });
 
-test('GET returns the exact bytes of a file that was shared with PUT', async () => {
+test('GET returns the exact bytes of a file that was shared with PUT', { tags: ['slow'] }, async () => {
   const { client, web } = await startWebServer(node);
   const bytes = seededBytes(5_000_001);
   const { status, text } = await put(web.url, 'film', bytes);

@@ -24,7 +24,9 @@ beforeEach(() => void (directory = new CertificateDirectory(newDirectory())));
 const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
   new X509Certificate(directory.read(file));
 
-test('concurrent initialization of a certificate directory produces a consistent set of certificates', async () => {
+test('concurrent initialization of a certificate directory produces a consistent set of certificates', {
+  tags: ['slow'],
+}, async () => {
   await Promise.all(Array.from({ length: 8 }, () => ensureCertificates(new CertificateDirectory(directory.path))));
   expect(readdirSync(directory.path).sort()).toEqual([
     'ca-key.pem',

@@ -69,19 +69,23 @@ describe('failure detection', () => {
     expect(a.table.nextHopTo('c')).toBeUndefined();
   });
 
-  test.each(SEEDS)('reports nothing if a member changes neighbors under heavy packet loss (seed %i)', (seed) => {
-    const network = new TableNetwork(seed);
-    const [a, b, c, d, e] = network.chain('a', 'b', 'c', 'd', 'e');
-    network.loss = 0.3;
-    for (let round = 0; round < 10; round++) {
-      const [from, to] = round % 2 === 0 ? [d, c] : [c, d];
-      network.link(e, to);
-      network.run(300);
-      network.unlink(e, from);
-      network.run(2_000);
-    }
-    expect([a, b, c, d, e].flatMap(takeChanges)).toEqual([]);
-  });
+  test.each(SEEDS)(
+    'reports nothing if a member changes neighbors under heavy packet loss (seed %i)',
+    { tags: ['slow'] },
+    (seed) => {
+      const network = new TableNetwork(seed);
+      const [a, b, c, d, e] = network.chain('a', 'b', 'c', 'd', 'e');
+      network.loss = 0.3;
+      for (let round = 0; round < 10; round++) {
+        const [from, to] = round % 2 === 0 ? [d, c] : [c, d];
+        network.link(e, to);
+        network.run(300);
+        network.unlink(e, from);
+        network.run(2_000);
+      }
+      expect([a, b, c, d, e].flatMap(takeChanges)).toEqual([]);
+    },
+  );
 
   test('does not revive a member that died during a partition', () => {
     const network = new TableNetwork();

@@ -413,7 +413,7 @@ test('ExtractionBudget rejects more than 200,000 files, however large the archiv
   expect(files).toBe(200_000);
 });
 
-test('ExtractionBudget counts empty files and implied directories toward the size limit', () => {
+test('ExtractionBudget counts empty files and implied directories toward the size limit', { tags: ['slow'] }, () => {
   const count = (pathOf: (index: number) => string): number => {
     const budget = new ExtractionBudget();
     let files = 0;

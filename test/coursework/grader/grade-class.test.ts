@@ -229,7 +229,7 @@ test('gradeClass reports a failed requirement without points as feedback, and li
   expect(renderStudentPage(grading(text), feedback)).toMatch(/No points were deducted.*no points deducted/s);
 });
 
-test('waiving a requirement counts it as passed and never lowers a total', () => {
+test('waiving a requirement counts it as passed and never lowers a total', { tags: ['slow'] }, () => {
   const ids = ['G1', 'G5', 'G12', 'A1', 'A3', 'O4', 'O8', 'F15'] as const;
   const skipped = (['crashed', 'silent', 'machine-busy', 'no-placeholder'] as const).map((kind) => ({
     note: kind,

@@ -138,7 +138,7 @@ test('the node drops packets with incomplete headers, and learns a route from th
   expect(node.core.counters.drops['bad-message-count']).toBe(5);
 });
 
-test('a search finds all matching files even if the results exceed one datagram', async () => {
+test('a search finds all matching files even if the results exceed one datagram', { tags: ['slow'] }, async () => {
   const [first, second] = await openLine();
   await second.addPeers([first.address]);
   const names = Array.from({ length: 15 }, (_, at) => `file ${at}`);
@@ -153,7 +153,7 @@ test('a search request with a large budget does not circulate repeatedly in a ri
   expect(ring.flatMap(({ socket }) => payloadsIn(socket.sent, 'searchrequest')).length).toBeLessThan(7);
 });
 
-test('a node finds and downloads a file through an intermediate node', async () => {
+test('a node finds and downloads a file through an intermediate node', { tags: ['slow'] }, async () => {
   const [{ files, routes }, , third] = await openLine({ heartbeat: 100 });
   await expect.poll(() => [routes.size, third.routes.size]).toEqual([3, 3]);
   const bytes = Buffer.from(Array.from({ length: 20_000 }, (_, at) => at % 251));
@@ -192,7 +192,9 @@ test('the file name store loads existing files and escapes only unsafe file name
   expect(names.map((name) => again.files.resolve(name))).toEqual(['a', 'a', 'a', 'a']);
 });
 
-test('the node retries a data request with a new ID and does not reply to a duplicate request', async () => {
+test('the node retries a data request with a new ID and does not reply to a duplicate request', {
+  tags: ['slow'],
+}, async () => {
   const [node, { address, socket }] = await openLine({ backoffinitial: 300 });
   const dataRequests = () => payloadsIn(socket.received, 'datarequest');
   socket.onPacket = () =>

@@ -281,7 +281,9 @@ describe('search limits', () => {
 });
 
 describe('HTTP limits', () => {
-  test('the API refuses an oversized body and disconnects a client that does not read notifications', async () => {
+  test('the API refuses an oversized body and disconnects a client that does not read notifications', {
+    tags: ['slow'],
+  }, async () => {
     const { node, deliver, reached } = await open();
     const server = createHttpProxy(node);
     onTestFinished(() => server.close().closeAllConnections());
@@ -305,7 +307,7 @@ test('BoundedList counts the memory of small values, not the length of their JSO
   expect(formatJson([...list]).length).toBeLessThan(60_000);
 });
 
-test('RecentIds refuses new IDs while it is full', () => {
+test('RecentIds refuses new IDs while it is full', { tags: ['slow'] }, () => {
   const ids = new RecentIds(500);
   for (let at = 0; at < COURSE_LIMITS.recentIds; at++) ids.add(`${at}`);
   expect([ids.add('new'), ids.add('0')]).toEqual([undefined, 2]);

@@ -94,7 +94,7 @@ function pair(event: NodeEvent, parsed?: ParsedLine): readonly [NodeEvent, Parse
 }
 
 describe('parseLine', () => {
-  test('parseLine parses the lines that LineFormatter prints for any sequence of events', () => {
+  test('parseLine parses the lines that LineFormatter prints for any sequence of events', { tags: ['slow'] }, () => {
     assert(
       property(array(pairs, { minLength: 1, maxLength: 6 }), array(peer, { maxLength: 3 }), (some, peers) => {
         const lines = new LineFormatter(() => peers);

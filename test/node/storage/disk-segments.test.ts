@@ -80,7 +80,7 @@ function countReads(disk: TestLogDisk): { bytes: number } {
 }
 
 describe('DiskSegments', () => {
-  test('reads the entries of several segments from before and after a restart', () => {
+  test('reads the entries of several segments from before and after a restart', { tags: ['slow'] }, () => {
     const [disk, options] = [new TestLogDisk(), { seed: 1, retentionBytes: 1_000_000 }];
     const ann = new StorageHarness(disk, options);
     fill(ann, 0, COUNT);

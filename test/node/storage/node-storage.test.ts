@@ -148,6 +148,7 @@ const DAMAGE: Readonly<Record<string, Damage>> = {
 
 test.each(Object.keys(DAMAGE))(
   'a node whose log has %s returns the original message or a gap at every position',
+  { tags: ['slow'] },
   (kind) => {
     const random = new Random(Object.keys(DAMAGE).indexOf(kind));
     const { disk: intact, messages } = writeLog(random);

@@ -99,20 +99,24 @@ const FAULTS: Record<string, (disk: TestLogDisk) => unknown> = {
 };
 
 describe('a node with a damaged log', () => {
-  test.each(Object.keys(FAULTS))('a node with %s restores its messages in place and keeps the copies', (fault) => {
-    const disk = fillDisk();
-    const { incarnation } = new Star(disk.afterKill()).ann.storage;
-    FAULTS[fault]?.(disk);
-    const star = new Star(disk);
-    star.add(3);
-    expect(read(star.ann.node)).toContain('waiting');
-    star.run(3);
-    expect(read(star.ann.node)).toEqual(TEXTS);
-    expect([star.ann.failures, star.ann.storage.incarnation]).toEqual([[], incarnation]);
-    expect(star.ann.damage[0]).toMatch(/segment is damaged at byte/);
-    expect(star.ann.damage.at(-1)).toMatch(/^restored \d+ damaged messages?$/);
-    expect(read(new Star(disk.afterPowerLoss()).ann.node)).toEqual(TEXTS);
-  });
+  test.each(Object.keys(FAULTS))(
+    'a node with %s restores its messages in place and keeps the copies',
+    { tags: ['slow'] },
+    (fault) => {
+      const disk = fillDisk();
+      const { incarnation } = new Star(disk.afterKill()).ann.storage;
+      FAULTS[fault]?.(disk);
+      const star = new Star(disk);
+      star.add(3);
+      expect(read(star.ann.node)).toContain('waiting');
+      star.run(3);
+      expect(read(star.ann.node)).toEqual(TEXTS);
+      expect([star.ann.failures, star.ann.storage.incarnation]).toEqual([[], incarnation]);
+      expect(star.ann.damage[0]).toMatch(/segment is damaged at byte/);
+      expect(star.ann.damage.at(-1)).toMatch(/^restored \d+ damaged messages?$/);
+      expect(read(new Star(disk.afterPowerLoss()).ann.node)).toEqual(TEXTS);
+    },
+  );
 
   test.each([true, false])('readers get a gap until a peer with the message returns (extensions: %s)', (extensions) => {
     const star = new Star(flip(fillDisk(), 5, 9), extensions);

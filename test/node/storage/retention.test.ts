@@ -25,26 +25,30 @@ test.each([
   { what: 'topics', content: createContent('x'.repeat(500), { topic: 't'.repeat(200) }) },
   { what: 'request IDs', content: createContent('x'.repeat(500)), requestId: 'é'.repeat(30) },
   { what: 'original encodings', content: createContent('x'.repeat(500)), raw: new Uint8Array(600).fill(1) },
-])('a full log retains the same messages with $what after a restart', ({ content, requestId, raw }) => {
-  const disk = new TestLogDisk();
-  const options = { seed: 1, cluster: 'red', memory: 160_000, settings: { extensions: true } };
-  const first = new StorageHarness(disk, options);
-  const origin = joinOrigin('Bob', '1'.repeat(16));
-  for (let id = 1; id <= 2_000 && first.node.node.log.oldest < 3; id++) {
-    const cluster = {
-      publishedAt: VIRTUAL_EPOCH_MS,
-      requestId: requestId ? `${requestId}${id}` : '',
-      requestIndex: 0,
-      previous: undefined,
-    };
-    first.node.receive(peer(1), rumor(origin, id, content, raw, cluster));
-    first.save();
-  }
-  first.close();
-  const before = logOf(first);
-  expect(before.oldest).toBeGreaterThanOrEqual(3);
-  expect(logOf(new StorageHarness(disk, { ...options, seed: 2 }))).toEqual(before);
-});
+])(
+  'a full log retains the same messages with $what after a restart',
+  { tags: ['slow'] },
+  ({ content, requestId, raw }) => {
+    const disk = new TestLogDisk();
+    const options = { seed: 1, cluster: 'red', memory: 160_000, settings: { extensions: true } };
+    const first = new StorageHarness(disk, options);
+    const origin = joinOrigin('Bob', '1'.repeat(16));
+    for (let id = 1; id <= 2_000 && first.node.node.log.oldest < 3; id++) {
+      const cluster = {
+        publishedAt: VIRTUAL_EPOCH_MS,
+        requestId: requestId ? `${requestId}${id}` : '',
+        requestIndex: 0,
+        previous: undefined,
+      };
+      first.node.receive(peer(1), rumor(origin, id, content, raw, cluster));
+      first.save();
+    }
+    first.close();
+    const before = logOf(first);
+    expect(before.oldest).toBeGreaterThanOrEqual(3);
+    expect(logOf(new StorageHarness(disk, { ...options, seed: 2 }))).toEqual(before);
+  },
+);
 
 test.each(['private', 'simple'] as const)('an empty %s message keeps its position after a restart', (kind) => {
   const disk = new TestLogDisk();

@@ -62,26 +62,30 @@ describe('the record of route rumors', () => {
     }
   });
 
-  test.each(seeds(5))('route rumors survive restarts, crashes, retention and lost indexes (seed %i)', (seed) => {
-    const model = new Model(seed);
-    let oldest = 0;
-    let disk = new TestLogDisk();
-    for (let round = 0; round < 8; round++) {
-      const ann = new StorageHarness(disk, { seed: round, retentionBytes: 40_000 - 3_000 * round });
-      const { rumors } = ann.node.node['parts'];
-      // After a start, retention keeps the node's unsent messages for a while.
-      ann.now += 3_600_000;
-      model.extend(rumors);
-      ann.save();
-      ann.runTimers();
-      oldest = rumors.log.oldest;
-      expectServed(model, rumors);
-      if (round % 2 === 0) ann.close();
-      disk = disk.afterKill();
-      if (round % 3 === 0) disk.indexes.files.clear();
-    }
-    expect(oldest).toBeGreaterThan(0);
-  });
+  test.each(seeds(5))(
+    'route rumors survive restarts, crashes, retention and lost indexes (seed %i)',
+    { tags: ['slow'] },
+    (seed) => {
+      const model = new Model(seed);
+      let oldest = 0;
+      let disk = new TestLogDisk();
+      for (let round = 0; round < 8; round++) {
+        const ann = new StorageHarness(disk, { seed: round, retentionBytes: 40_000 - 3_000 * round });
+        const { rumors } = ann.node.node['parts'];
+        // After a start, retention keeps the node's unsent messages for a while.
+        ann.now += 3_600_000;
+        model.extend(rumors);
+        ann.save();
+        ann.runTimers();
+        oldest = rumors.log.oldest;
+        expectServed(model, rumors);
+        if (round % 2 === 0) ann.close();
+        disk = disk.afterKill();
+        if (round % 3 === 0) disk.indexes.files.clear();
+      }
+      expect(oldest).toBeGreaterThan(0);
+    },
+  );
 
   test('a node keeps the route rumors before its lost IDs, and those that it recovers, across a crash', () => {
     const disk = new TestLogDisk();

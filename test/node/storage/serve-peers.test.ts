@@ -56,7 +56,7 @@ describe('a node with a disk', () => {
     expect(catchUp(new StorageHarness(disk, OPTIONS), 'Bob', 2)).toEqual(textsOf('Bob', 2, 300));
   });
 
-  test('advances the start of the history as retention deletes segments', () => {
+  test('advances the start of the history as retention deletes segments', { tags: ['slow'] }, () => {
     const ann = new StorageHarness(new TestLogDisk(), OPTIONS);
     receive(ann, 1, 1_500);
     const first = ann.firstRetainedId('Bob');

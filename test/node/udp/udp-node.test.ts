@@ -248,7 +248,9 @@ describe('a paused UdpNode', () => {
     await expect.poll(() => nextId(bob, 'ann')).toBe(2);
   });
 
-  test('UdpNode completes a download whose file was written while the node was paused', async () => {
+  test('UdpNode completes a download whose file was written while the node was paused', {
+    tags: ['slow'],
+  }, async () => {
     const directory = newDirectory();
     const directories = { shared: directory, downloads: directory };
     const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };

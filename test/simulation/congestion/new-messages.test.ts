@@ -81,7 +81,7 @@ describe.each([
   ['a cluster with mongering', true, 'mongering'],
   ['a cluster with a tree', true, 'tree'],
 ] as const)('%s', (_mode, isCluster, strategy) => {
-  test('a new message and one missed message overtake the history of another origin', () => {
+  test('a new message and one missed message overtake the history of another origin', { tags: ['slow'] }, () => {
     expect(measureDelay(isCluster, strategy, { missed: 1 })).toBeLessThanOrEqual(MAX_DELAY_MS);
   });
 

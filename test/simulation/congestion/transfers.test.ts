@@ -31,6 +31,7 @@ describe('congestion control', () => {
 
   test.each(['burst', 'joiner'] as const)(
     'a long %s on a very slow link does not starve the keepalives',
+    { tags: ['slow'] },
     async (kind) => {
       const result = await measureTransfer({ kind, messageBytes: 8_000, megabitsPerSecond: 0.2, delayMs: 20 }, 30_000);
       expect(result.failureReports).toBe(0);
@@ -38,7 +39,7 @@ describe('congestion control', () => {
     },
   );
 
-  test('the first window of a burst does not starve the keepalives at 100 kbit/s', async () => {
+  test('the first window of a burst does not starve the keepalives at 100 kbit/s', { tags: ['slow'] }, async () => {
     const transfer: Transfer = { kind: 'burst', messageBytes: 8_000, megabitsPerSecond: 0.1, delayMs: 10 };
     expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
   });
@@ -61,14 +62,16 @@ describe('congestion control', () => {
     expect(result.elapsedMs).toBeLessThanOrEqual(3 * result.idealMs);
   });
 
-  test('a loss on a long path does not make the receiver discard the rumors that followed it', async () => {
+  test('a loss on a long path does not make the receiver discard the rumors that followed it', {
+    tags: ['slow'],
+  }, async () => {
     const random = new Random(1);
     const fault = () => (random.below(50) === 0 ? DROP : PASS);
     const result = await measureTransfer({ ...JOINER, megabitsPerSecond: 1, delayMs: 300, fault }, 10_000);
     expect(result.byteRatio).toBeLessThanOrEqual(1.5);
   });
 
-  test('a joiner fetches different origins from different neighbors', async () => {
+  test('a joiner fetches different origins from different neighbors', { tags: ['slow'] }, async () => {
     const result = await measureTransfer({ ...JOINER, megabitsPerSecond: 1, origins: 30 }, 10_000);
     expect(result.byteRatio).toBeLessThanOrEqual(1.2);
     expect(result.elapsedMs).toBeLessThanOrEqual(0.6 * result.idealMs);
@@ -85,14 +88,14 @@ describe('congestion control', () => {
     },
   );
 
-  test.each(seeds(1))('a stream does not mistake reordering for loss (seed %i)', async (seed) => {
+  test.each(seeds(1))('a stream does not mistake reordering for loss (seed %i)', { tags: ['slow'] }, async (seed) => {
     const random = new Random(seed);
     const result = await measureTransfer({ ...JOINER, fault: () => random.below(10) });
     expect(result.byteRatio, replayHint(seed)).toBeLessThanOrEqual(1.5);
     expect(result.elapsedMs, replayHint(seed)).toBeLessThanOrEqual(2 * result.idealMs);
   });
 
-  test('a joiner continues with another neighbor when the link to its supplier fails', async () => {
+  test('a joiner continues with another neighbor when the link to its supplier fails', { tags: ['slow'] }, async () => {
     const result = await measureTransfer({
       ...JOINER,
       fault: (from, to, _bytes, now) =>
@@ -102,7 +105,7 @@ describe('congestion control', () => {
     expect(result.elapsedMs).toBeLessThanOrEqual(result.idealMs + 3_000);
   });
 
-  test('a joiner switches from a slow supplier to a fast one', async () => {
+  test('a joiner switches from a slow supplier to a fast one', { tags: ['slow'] }, async () => {
     const slowLink = bandwidth(25_000, 65_536);
     const result = await measureTransfer({
       ...JOINER,

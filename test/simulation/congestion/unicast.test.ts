@@ -74,7 +74,7 @@ function expectExactlyOnce(network: Network, node: number, count: number, within
 }
 
 describe('bursts of private messages', () => {
-  test('a burst crosses three hops with a slow last link without an end-to-end retry', () => {
+  test('a burst crosses three hops with a slow last link without an end-to-end retry', { tags: ['slow'] }, () => {
     const network = new Network(LINE);
     network.throttleInto(3, 20_000);
     network.burst(0, 3, 500);
@@ -104,7 +104,7 @@ describe('bursts of private messages', () => {
     expectExactlyOnce(network, 4, 10, 100);
   });
 
-  test('a relay with a full queue refuses messages, which their senders send later', () => {
+  test('a relay with a full queue refuses messages, which their senders send later', { tags: ['slow'] }, () => {
     const senders = [2, 3, 4, 5, 6, 7, 8];
     const network = new Network(['01', ...senders.map((sender) => `1${sender}`)]);
     network.throttleInto(0, 125_000);
@@ -190,15 +190,19 @@ describe('downloads', () => {
   test.each([
     { relay: 'Peerster', courseNode: undefined },
     { relay: 'course', courseNode: 1 },
-  ])('a download through a $relay relay fills a slow last link without flooding it', ({ courseNode }) => {
-    const network = new Network(LINE, courseNode);
-    network.throttleInto(3, 125_000);
-    startDownload(network)(21_000);
-    const { data_reply: replies, fragment } = network.at(2).counters.byKind;
-    expect(replies.bytesOut + fragment.bytesOut).toBeLessThan(1.15 * FILE.length);
-  });
+  ])(
+    'a download through a $relay relay fills a slow last link without flooding it',
+    { tags: ['slow'] },
+    ({ courseNode }) => {
+      const network = new Network(LINE, courseNode);
+      network.throttleInto(3, 125_000);
+      startDownload(network)(21_000);
+      const { data_reply: replies, fragment } = network.at(2).counters.byKind;
+      expect(replies.bytesOut + fragment.bytesOut).toBeLessThan(1.15 * FILE.length);
+    },
+  );
 
-  test('a private message does not wait behind the blocks in the queue of a relay', () => {
+  test('a private message does not wait behind the blocks in the queue of a relay', { tags: ['slow'] }, () => {
     const network = new Network(LINE);
     network.throttleInto(3, 125_000);
     startDownload(network);
@@ -207,7 +211,7 @@ describe('downloads', () => {
     expectExactlyOnce(network, 3, 1, 600);
   });
 
-  test('a download survives the restart of a relay with a full queue', () => {
+  test('a download survives the restart of a relay with a full queue', { tags: ['slow'] }, () => {
     const network = new Network(LINE);
     network.throttleInto(3, 125_000);
     const finish = startDownload(network);

@@ -129,7 +129,9 @@ describe(`an endpoint that receives ${COUNT.toLocaleString('en')} malformed data
     expect(target.ownTexts).toEqual(['one', 'two', 'three']);
   });
 
-  test('a randomly mutated packet changes only the node state that a valid packet of the same kind may change', () => {
+  test('a randomly mutated packet changes only the node state that a valid packet of the same kind may change', {
+    tags: ['slow'],
+  }, () => {
     const random = new Random(SEED).fork('mutations');
     const target = new Target();
     // The test vectors include a private message, but it is addressed to another node.

@@ -18,6 +18,7 @@ const MODES = ['no cluster', 'cluster', 'membership'] as const;
 
 test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const)))(
   'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d, %s)',
+  { tags: ['slow'] },
   (seed, mode) => {
     const cluster = mode === 'no cluster' ? undefined : 'red';
     const hasMembership = mode === 'membership';

@@ -69,7 +69,7 @@ describe('a joiner whose neighbors have discarded history', () => {
     }
   });
 
-  test('skips after a timeout if the member that retains it does not answer', async () => {
+  test('skips after a timeout if the member that retains it does not answer', { tags: ['slow'] }, async () => {
     for (const seed of seeds(3)) {
       const cluster = await publishHistory(seed, [1_000]);
       await cluster.network.crash(NODES);

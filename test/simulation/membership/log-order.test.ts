@@ -50,7 +50,7 @@ test.each([
     'a long origin before a short origin',
     (at: number) => (at < 2_800 ? ([9, at + 1] as const) : ([1, at - 2_799] as const)),
   ],
-])('a joiner with three neighbors receives the newest messages last: %s', async (_, messageAt) => {
+])('a joiner with three neighbors receives the newest messages last: %s', { tags: ['slow'] }, async (_, messageAt) => {
   const { rumors, join } = openCluster(Array.from({ length: 3_000 }, (_each, at) => messageAt(at)));
   const nameOf = ({ origin, id }: { origin: string; id: number }) => `${origin} ${id}`;
   const received = (await join()).map(nameOf);
@@ -58,7 +58,7 @@ test.each([
   expect(rumors.slice(-200).filter((each) => !received.includes(nameOf(each), -400))).toHaveLength(0);
 });
 
-test('a joiner promptly skips only the messages that are damaged at every member', async () => {
+test('a joiner promptly skips only the messages that are damaged at every member', { tags: ['slow'] }, async () => {
   const { network, rumors, join } = openCluster(Array.from({ length: 1_000 }, (_, at) => [0, at + 1]));
   for (const member of [0, 1, 2])
     network.act(member, (node) => {

@@ -8,7 +8,7 @@ function testCluster(
   options: Omit<ClusterOptions, 'seed'>,
   run: (cluster: EmulatedCluster) => void | Promise<void>,
 ): void {
-  test.each([behavior])('%s', async () => {
+  test.each([behavior])('%s', { tags: ['slow'] }, async () => {
     for (const seed of seeds(2)) {
       const cluster = new EmulatedCluster({ ...options, seed });
       await run(cluster);

@@ -12,7 +12,9 @@ import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults
 import { linksBetween } from '../../support/graphs.js';
 import { EmulatedCluster } from './emulated-cluster.js';
 
-test('a joiner names a member whose disk is stuck, and skips only when that member withdraws its offer', async () => {
+test('a joiner names a member whose disk is stuck, and skips only when that member withdraws its offer', {
+  tags: ['slow'],
+}, async () => {
   const disk = { ...RELIABLE_DISK };
   const faults = new ActiveFaults(new Random(1), ['n0', 'n1'], []);
   const network = EmulatedEngine.open({
@@ -194,7 +196,9 @@ test("members batch the announcements of an origin's first burst", () => {
   expect(announcements).toBeLessThan(300);
 });
 
-test('small messages that are published one by one cause no failure report at 30 packets per second', () => {
+test('small messages that are published one by one cause no failure report at 30 packets per second', {
+  tags: ['slow'],
+}, () => {
   const cluster = new EmulatedCluster({ seed: 1, nodes: 5 });
   cluster.run(6_000);
   for (const name of cluster.network.names)

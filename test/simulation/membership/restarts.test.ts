@@ -34,7 +34,7 @@ describe('a member that restarts at a new address', () => {
 });
 
 describe('a cluster with a round-trip time of two seconds', () => {
-  test.each([false, true])('forms without a failure report (encrypted: %s)', (isEncrypted) => {
+  test.each([false, true])('forms without a failure report (encrypted: %s)', { tags: ['slow'] }, (isEncrypted) => {
     for (const seed of seeds(2)) {
       const cluster = new EmulatedCluster({ seed, nodes: 6, isEncrypted });
       cluster.faults.add({

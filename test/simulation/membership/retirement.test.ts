@@ -56,19 +56,23 @@ describe('a forced leave', () => {
     expect([listNodesThatDial(cluster, 'n6'), cluster.failures]).toEqual([[], []]);
   });
 
-  test.each([3_600_000, 1_000])('does not keep out running members (memberExpiry %d)', (memberExpiry) => {
-    for (const seed of seeds(3)) {
-      const cluster = openCluster(seed, { memberExpiry });
-      const heal = cluster.partition([4, 5, 6]);
-      cluster.runPublishing(10_000, 10, cluster.running);
-      for (const name of ['n4', 'n5', 'n6']) forceLeave(cluster, 1, name);
-      forceLeave(cluster, 4, 'n2');
-      cluster.run(1_000);
-      heal();
-      cluster.checkConvergence(15_000, 'the partition');
-      expect(cluster.failures, replayHint(seed)).toEqual([]);
-    }
-  });
+  test.each([3_600_000, 1_000])(
+    'does not keep out running members (memberExpiry %d)',
+    { tags: ['slow'] },
+    (memberExpiry) => {
+      for (const seed of seeds(3)) {
+        const cluster = openCluster(seed, { memberExpiry });
+        const heal = cluster.partition([4, 5, 6]);
+        cluster.runPublishing(10_000, 10, cluster.running);
+        for (const name of ['n4', 'n5', 'n6']) forceLeave(cluster, 1, name);
+        forceLeave(cluster, 4, 'n2');
+        cluster.run(1_000);
+        heal();
+        cluster.checkConvergence(15_000, 'the partition');
+        expect(cluster.failures, replayHint(seed)).toEqual([]);
+      }
+    },
+  );
 });
 
 describe('a partition without a seed', () => {

@@ -54,7 +54,7 @@ describe('routes between members', () => {
     expect([...kinds]).not.toContain('route_request');
   });
 
-  test('deliver each private message once while relays crash and views differ', async () => {
+  test('deliver each private message once while relays crash and views differ', { tags: ['slow'] }, async () => {
     for (const seed of seeds(2)) {
       const cluster = form({ seed, nodes: 24 });
       for (const node of cluster.draw(4)) await cluster.network.crash(node);

@@ -60,7 +60,7 @@ test('the convergence check ignores a message while only crashed nodes have it',
   expect(await engine.time.until(isConverged, 60_000)).toBe(true);
 });
 
-test('the convergence check waits for a paused node but not for a removed node', async () => {
+test('the convergence check waits for a paused node but not for a removed node', { tags: ['slow'] }, async () => {
   const { engine, convergenceTarget: texts } = await openLine();
   await engine.time.until(() => false, 1_000);
   const isConverged = makeConvergenceCheck(engine, texts);

@@ -251,7 +251,7 @@ describe('DeliveryTable', () => {
     expect([storedSince(true), storedSince()]).toEqual([10, Number.POSITIVE_INFINITY]);
   });
 
-  test("DeliveryTable does not record rumors beyond the table's capacity", () => {
+  test("DeliveryTable does not record rumors beyond the table's capacity", { tags: ['slow'] }, () => {
     const recorder = new Recorder(10_000_000);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(0, 0, 'a', 2, NO_NODE);

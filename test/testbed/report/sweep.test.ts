@@ -118,6 +118,7 @@ test.each([
   ['long-tailed', (fraction: number) => 100 - 50 * Math.log(1 - fraction), 100 + 50 * Math.LN2],
 ])(
   'more than 90 of 100 confidence intervals contain the true median despite early stopping (%s times)',
+  { tags: ['slow'] },
   (_, draw, median) => {
     const random = new Random(7);
     const sweeps = Array.from(
@@ -135,7 +136,9 @@ const PARAMETERS = { loss: ['0', '5%', '20%'], strategy: ['tree', 'mongering'], 
 const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
 const count = (text: string, part: RegExp): number => text.match(part)?.length ?? 0;
 
-test('the sweep page maps three parameters to the x-axis, the chart lines and the chart panels', () => {
+test('the sweep page maps three parameters to the x-axis, the chart lines and the chart panels', {
+  tags: ['slow'],
+}, () => {
   const page = pageOf(PARAMETERS, (_, run) => runOf(100 + run));
   const pictures = SWEEP_METRICS.length * 2;
   expect(count(page, /<figure>/g)).toBe(pictures);
@@ -161,7 +164,9 @@ test('the sweep page draws a hollow marker for a parameter combination that neve
   expect(page.match(/NaN|Infinity/)).toBeNull();
 });
 
-test('the sweep page draws markers at the top of the chart if no run reaches the target coverage', () => {
+test('the sweep page draws markers at the top of the chart if no run reaches the target coverage', {
+  tags: ['slow'],
+}, () => {
   const heightsOf = (value: number) =>
     positionsOf(
       pageOf({ loss: ['0', '5%'] }, () => runOf(value)),

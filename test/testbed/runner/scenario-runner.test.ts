@@ -43,9 +43,12 @@ describe('ScenarioRunner', () => {
     },
   );
 
-  test.each(['emulated', 'local'] as const)('a workload waits for backpressure on the %s engine', async (engine) => {
-    const { report } = await run(
-      `
+  test.each(['emulated', 'local'] as const)(
+    'a workload waits for backpressure on the %s engine',
+    { tags: ['slow'] },
+    async (engine) => {
+      const { report } = await run(
+        `
 nodes: 2
 topology: line
 links: {delay: 20 ms}
@@ -54,15 +57,17 @@ warmUp: 500 ms
 workload: {from: n1, every: 1 ms, messages: 40}
 assert: noneLost
 `,
-      engine,
-    );
-    expect(report).toMatchObject({ rumors: 40, deliveries: 40 });
-    // Each group of five messages waits for a round trip.
-    expect(report.completion).toBeGreaterThanOrEqual(7 * 40);
-  });
+        engine,
+      );
+      expect(report).toMatchObject({ rumors: 40, deliveries: 40 });
+      // Each group of five messages waits for a round trip.
+      expect(report.completion).toBeGreaterThanOrEqual(7 * 40);
+    },
+  );
 
   test.each(['', 'storage: {retentionSize: 4 kB}', 'cluster: test'])(
     'assertions other than delivered accept the gaps that a node reports (%s)',
+    { tags: ['slow'] },
     async (extra) => {
       const { assertionResults, result } = await run(`
 nodes: 3
@@ -307,6 +312,7 @@ describe('independence of random sequences', async () => {
     ['a link', '[a2, a3], ', ''],
   ])(
     'removing %s from one connected component of the network does not change the traffic in the other',
+    { tags: ['slow'] },
     async (_name, part, instead) => {
       expect(FILE).toContain(part);
       expect(datagrams.length).toBeGreaterThan(500);

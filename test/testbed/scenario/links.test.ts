@@ -199,6 +199,7 @@ describe('LinkRandom', () => {
     ['another fault on the same datagram', first, second],
   ])(
     'the random number generated for a datagram is independent of the one generated for %s',
+    { tags: ['slow'] },
     (_name, links, others) => {
       const [a, b] = [links.flat(), others.flat()];
       expect(correlation(a, b)).toBeLessThan(4.5);

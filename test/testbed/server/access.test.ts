@@ -18,7 +18,9 @@ const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
 
 const as = (token: string) => ({ metadata: Metadata({ authorization: `Bearer ${token}` }) });
 
-test('running external programs or custom strategies on the server requires the admin scope', async () => {
+test('running external programs or custom strategies on the server requires the admin scope', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestServer({ tokenFile, programs: { allowsPrograms: true, allowsStrategies: true } });
   await networks.createNetwork(networkRequest('line', 2, { name: 'mine' }), as('of-a-student'));
   const program = { node: '/none/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' };

@@ -94,7 +94,9 @@ test('a resumed watch of all nodes reports a lost log until the client has read 
   );
 });
 
-test('a watch of all nodes continues across crashes, restarts and node additions without repeating messages', async () => {
+test('a watch of all nodes continues across crashes, restarts and node additions without repeating messages', {
+  tags: ['slow'],
+}, async () => {
   const { node, networks } = await startTestServer();
   await networks.createNetwork(networkRequest('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL }));
   const stream = stepReader(node('*').watchRumors({}));
@@ -175,6 +177,7 @@ test.each(['up', 'down'])(
 
 test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_LOCAL])(
   'watches in a cluster deliver new messages after nodes lose their state (engine %s)',
+  { tags: ['slow'] },
   async (engine) => {
     const { address, networks } = await startTestServer();
     await networks.createNetwork(networkRequest('complete', 3, { engine, cluster: 'board' }));

@@ -21,6 +21,7 @@ async function start(strategy = 'tree'): Promise<TestServer> {
 
 test.each(['tree', 'mongering'])(
   'with the %s strategy, concurrent batches that exceed the log reach the neighbors without gaps',
+  { tags: ['slow'] },
   async (strategy) => {
     const { node } = await start(strategy);
     await Promise.all(Array.from({ length: 20 }, () => node('n1').batchSendMessages({ texts })));

@@ -50,22 +50,28 @@ describe.each<Options>([
     return { ...network, ...(await watch(network.node('n1'))) };
   }
 
-  test.each([1, 2])('sends the marker after the history despite loss and traffic (seed %d)', async (seed) => {
-    const { node, advance, count } = await restartBehind(seed, 0.1);
-    for (let round = 0; round < 15; round++) {
-      await node('n3').sendMessage({ text: 'new' });
-      await advance(2_000);
-    }
-    expect(await count).toBe(HISTORY.length);
-  });
+  test.each([1, 2])(
+    'sends the marker after the history despite loss and traffic (seed %d)',
+    { tags: ['slow'] },
+    async (seed) => {
+      const { node, advance, count } = await restartBehind(seed, 0.1);
+      for (let round = 0; round < 15; round++) {
+        await node('n3').sendMessage({ text: 'new' });
+        await advance(2_000);
+      }
+      expect(await count).toBe(HISTORY.length);
+    },
+  );
 
-  test('sends the marker after the missed messages if the node restarts with its memory', async () => {
+  test('sends the marker after the missed messages if the node restarts with its memory', {
+    tags: ['slow'],
+  }, async () => {
     const { advance, count } = await restartBehind(1, 0, NodeMemory.NODE_MEMORY_KEPT);
     await advance(30_000);
     expect(await count).toBe(HISTORY.length);
   });
 
-  test.each([0, 250])('sends the marker if all neighbors crash after %d ms', async (ms) => {
+  test.each([0, 250])('sends the marker if all neighbors crash after %d ms', { tags: ['slow'] }, async (ms) => {
     const { networks, advance, count } = await restartBehind(1, 0);
     await advance(ms);
     await networks.crashNodes({ nodes: { names: ['n2', 'n3'] } });
@@ -73,7 +79,7 @@ describe.each<Options>([
     expect(await count).toBeLessThan(HISTORY.length);
   });
 
-  test('sends the marker of a node that is up to date without waiting for a timeout', async () => {
+  test('sends the marker of a node that is up to date without waiting for a timeout', { tags: ['slow'] }, async () => {
     const { networks, node } = await start(options);
     await node('n2').batchSendMessages({ texts: HISTORY });
     await networks.awaitConverged({});
@@ -97,14 +103,16 @@ test('WatchRumors sends the marker on a real socket', async () => {
   expect(await (await watch(node('n1'))).count).toBe(3);
 });
 
-test('WatchRumors sends the marker of an external node at once, and rejects the option for all nodes', async () => {
+test('WatchRumors sends the marker of an external node at once, and rejects the option for all nodes', {
+  tags: ['slow'],
+}, async () => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork(externalLineRequest(STDIO_NODE));
   expect(await (await watch(node('n1'))).count).toBe(0);
   await expect(watch(node('*'))).rejects.toThrow('report_caught_up requires a single node');
 });
 
-test('reading a node with storage does not change the run', async () => {
+test('reading a node with storage does not change the run', { tags: ['slow'] }, async () => {
   const run = async (reads: boolean) => {
     const { networks, node, advance } = await start({ join: ['n1'], storage: true }, 0.1);
     await networks.restartNodes({ nodes: { names: ['n2'] } });

@@ -176,7 +176,7 @@ describe('RunEventLoop in virtual time', () => {
     expect([await looped.next(), await looped.now()]).toEqual(['a', await listed.now()]);
   });
 
-  test('orders events regardless of how much of each batch the client consumes', async () => {
+  test('orders events regardless of how much of each batch the client consumes', { tags: ['slow'] }, async () => {
     const record = async (limit: number): Promise<string[]> => {
       const { node, send } = await startLoop();
       await node('n1').batchSendMessages({ texts: Array.from({ length: 70 }, (_, at) => `m${at}`) });
@@ -215,7 +215,7 @@ describe('RunEventLoop in virtual time', () => {
     expect([Number(shown[1]), Number(shown[2])]).toEqual(offsets?.map((offset) => expect.closeTo(offset, 2)));
   });
 
-  test('delivers the messages of a stdio node', async () => {
+  test('delivers the messages of a stdio node', { tags: ['slow'] }, async () => {
     const { node, next } = await startLoop({ external: STDIO_NODE });
     await node('n1').sendMessage({ text: 'a' });
     expect(await next()).toBe('a');

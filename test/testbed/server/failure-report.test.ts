@@ -27,7 +27,9 @@ test('requesting a failure report does not change an emulated run', async () => 
   expect((await interrupted.networks.getReport({})).digest).toBe((await whole.networks.getReport({})).digest);
 });
 
-test('thousands of heartbeats displace neither a fault nor a rare message from the failure report', async () => {
+test('thousands of heartbeats displace neither a fault nor a rare message from the failure report', {
+  tags: ['slow'],
+}, async () => {
   const { networks, node } = await startTestNetwork('line', 2);
   await networks.addFaults({ faults: [{ kind: { $case: 'linkFailure', value: {} }, duration: toDuration(2_000) }] });
   await node('n1').sendMessage({ text: 'I am the\nleader' });
@@ -61,7 +63,9 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
   },
 );
 
-test('the failure report includes the messages and the last output of external programs', async () => {
+test('the failure report includes the messages and the last output of external programs', {
+  tags: ['slow'],
+}, async () => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork(externalLineRequest(STDIO_NODE));
   await node('n1').sendMessage({ text: 'hello' });

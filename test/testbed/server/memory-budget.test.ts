@@ -86,7 +86,7 @@ describe('admission control', () => {
     expect([log.length, budget.counts.refused]).toEqual([1, 3]);
   });
 
-  test('shares the budget between networks until one is deleted', async () => {
+  test('shares the budget between networks until one is deleted', { tags: ['slow'] }, async () => {
     const { networks } = startServer();
     const create = (name: string) => networks.createNetwork(networkRequest('ring', 1_800, { name }));
     await create('a');

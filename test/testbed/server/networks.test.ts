@@ -12,7 +12,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-test('CreateNetwork accepts an edge list with per-node settings and additional nodes', async () => {
+test('CreateNetwork accepts an edge list with per-node settings and additional nodes', { tags: ['slow'] }, async () => {
   const { networks, node } = await startTestServer();
   const links = [
     { a: 'alice', b: 'bob' },
@@ -89,7 +89,7 @@ test('the timeline of a network file runs as virtual time advances', async () =>
   expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: unknown topology "rnig"/);
 });
 
-test('ListNodes and ListLinks paginate a large network', async () => {
+test('ListNodes and ListLinks paginate a large network', { tags: ['slow'] }, async () => {
   const { networks } = await startTestNetwork('star', 2_500);
   const first = await networks.listNodes({ pageSize: 2_000 });
   const rest = await networks.listNodes({ pageSize: 2_000, pageToken: first.nextPageToken });
@@ -377,7 +377,9 @@ const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nstrategy: 
 const FLOOD = readFileSync(join(ROOT, 'examples/strategies/flood.ts'));
 const request = { shape: { $case: 'networkFile' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
 
-test('an uploaded strategy disseminates messages, and its files are deleted with the network', async () => {
+test('an uploaded strategy disseminates messages, and its files are deleted with the network', {
+  tags: ['slow'],
+}, async () => {
   vi.stubEnv('TMPDIR', directory);
   onTestFinished(() => void vi.unstubAllEnvs());
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });

@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
 import { networkRequest, startTestServer } from './test-server.js';
 
-test('deleting a network cancels its creation, and its name can be reused once the deletion completes', async () => {
+test('deleting a network cancels its creation, and its name can be reused once the deletion completes', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestServer();
   // Nodes outside a topology are added one at a time, which makes creation slow enough to interrupt.
   const nodes = Array.from({ length: 30 }, (_, at) => ({ name: `m${at}` }));

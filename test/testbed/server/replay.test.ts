@@ -130,7 +130,9 @@ test.each([1, 2, 3])('a replay reproduces random faults and the default jitter (
   await expectReplayMatches(networks);
 });
 
-test('faults from AddFaults, timelines and the network file get distinct IDs and replay identically', async () => {
+test('faults from AddFaults, timelines and the network file get distinct IDs and replay identically', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestServer();
   const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.createNetwork({ shape: { $case: 'networkFile', value: FILE }, digest: true });
@@ -240,22 +242,26 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   ['at time 0', 0, networkRequest('regular:4', 20, { links: INSTANT })],
   ['at a later time', 100, networkRequest('regular:4', 20, { links: INSTANT })],
   ['with sub-millisecond delays', 0, networkRequest('regular:4', 20, { links: FINE })],
-])('a replay runs a command only after the gossip that originally preceded it: %s', async (_name, start, request) => {
-  const { networks, node } = await startTestServer();
-  await networks.createNetwork({ ...request, digest: true });
-  await networks.advance({ duration: toDuration(start) });
-  await node('n1').sendMessage({ text: 'a' });
-  await networks.awaitConverged({});
-  await expectReplayMatches(networks);
-  await networks.crashNodes({ nodes: { names: ['n1', 'n2'] } });
-  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
-  await node('n2').sendMessage({ text: 'b' });
-  await networks.advance({ duration: toDuration(0) });
-  await networks.crashNodes({ nodes: { names: ['n2'] } });
-  await expectReplayMatches(networks);
-  await networks.advance({ duration: toDuration(5_000) });
-  await expectReplayMatches(networks);
-});
+])(
+  'a replay runs a command only after the gossip that originally preceded it: %s',
+  { tags: ['slow'] },
+  async (_name, start, request) => {
+    const { networks, node } = await startTestServer();
+    await networks.createNetwork({ ...request, digest: true });
+    await networks.advance({ duration: toDuration(start) });
+    await node('n1').sendMessage({ text: 'a' });
+    await networks.awaitConverged({});
+    await expectReplayMatches(networks);
+    await networks.crashNodes({ nodes: { names: ['n1', 'n2'] } });
+    await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
+    await node('n2').sendMessage({ text: 'b' });
+    await networks.advance({ duration: toDuration(0) });
+    await networks.crashNodes({ nodes: { names: ['n2'] } });
+    await expectReplayMatches(networks);
+    await networks.advance({ duration: toDuration(5_000) });
+    await expectReplayMatches(networks);
+  },
+);
 
 test('a replay runs a command after a message that was scheduled for the same millisecond has taken effect', async () => {
   const { networks } = await startTestServer();
@@ -271,19 +277,23 @@ test('a replay runs a command after a message that was scheduled for the same mi
 test.each<[string, Partial<CreateNetworkRequest>]>([
   ['nodes with storage', networkRequest('regular:4', 8, { storage: true })],
   ['external programs', externalLineRequest(STDIO_NODE)],
-])('a replay contains a retried message only once, at its publication time, for %s', async (_name, request) => {
-  const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
-  await networks.createNetwork({ ...request, digest: true });
-  await networks.advance({ duration: toDuration(100) });
-  await node('n1').sendMessage({ text: 'a', requestId: 'once' });
-  await node('n1').sendMessage({ text: 'a', requestId: 'once' });
-  await networks.advance({ duration: toDuration(1_000) });
-  const { replay } = await networks.getReplay({});
-  expect(replay?.actions).toEqual([
-    { at: toDuration(100), action: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
-  ]);
-  await expectReplayMatches(networks);
-});
+])(
+  'a replay contains a retried message only once, at its publication time, for %s',
+  { tags: ['slow'] },
+  async (_name, request) => {
+    const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
+    await networks.createNetwork({ ...request, digest: true });
+    await networks.advance({ duration: toDuration(100) });
+    await node('n1').sendMessage({ text: 'a', requestId: 'once' });
+    await node('n1').sendMessage({ text: 'a', requestId: 'once' });
+    await networks.advance({ duration: toDuration(1_000) });
+    const { replay } = await networks.getReplay({});
+    expect(replay?.actions).toEqual([
+      { at: toDuration(100), action: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
+    ]);
+    await expectReplayMatches(networks);
+  },
+);
 
 test('GetReplay lists the operations that it cannot reproduce', async () => {
   const { networks, node } = await startTestNetwork('ring', 4);
@@ -294,7 +304,9 @@ test('GetReplay lists the operations that it cannot reproduce', async () => {
   expect((await networks.getReplay({})).omitted).toEqual(['a call to addPeer on n1', 'a private message from n1']);
 });
 
-test('GetReplay reports that the replay omits the external program of a node that was added later', async () => {
+test('GetReplay reports that the replay omits the external program of a node that was added later', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork(externalLineRequest(STDIO_NODE));
   await networks.addNodes({ nodes: [{ name: 'own', program: STDIO_NODE }] });

@@ -71,7 +71,9 @@ test('SendMessage rejects min_replicas if the node has too few peers or the mess
   expect((await node('n1').listMessages({})).messages).toEqual([]);
 });
 
-test('a node that lost its state never reuses a rumor ID for a message that is sent with min_replicas', async () => {
+test('a node that lost its state never reuses a rumor ID for a message that is sent with min_replicas', {
+  tags: ['slow'],
+}, async () => {
   const server = await startTestNetwork('complete', 4, { links: { delay: undefined, loss: 0.4 } });
   const { networks, node } = server;
   const texts: string[] = [];

@@ -21,6 +21,7 @@ describe.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGI
 
   test.each(['n2', '*'])(
     'a watch of %s fails if its network is deleted and created again with the same seed',
+    { tags: ['slow'] },
     async (name) => {
       const { address, networks, node } = await startTestServer();
       await networks.createNetwork(request);

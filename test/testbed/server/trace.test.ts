@@ -118,7 +118,7 @@ describe('the outputs of handlers', () => {
     expect(events).toEqual(['n1 a', 'n1 b', 'n2 a', 'n2 a', 'n2 c', 'n2 b', 'n1 d']);
   });
 
-  test('cause the same run as calls do, under loss and duplication', async () => {
+  test('cause the same run as calls do, under loss and duplication', { tags: ['slow'] }, async () => {
     const play = async (toRequest: (text: string) => Request) => {
       const { networks, send, run, report, digest } = await startApplications();
       await networks.addFaults({ faults: [loss(0.3), duplication(0.3)] });
@@ -301,7 +301,7 @@ describe('the digest', () => {
     expect(await play({ isNoisy: true, batchSize: 1 })).toBe(digest);
   });
 
-  test('covers whole payloads, times and faults', async () => {
+  test('covers whole payloads, times and faults', { tags: ['slow'] }, async () => {
     const digests = new Set<string>();
     for (const change of [{}, { text: `${'a'.repeat(500)}b${'a'.repeat(499)}` }, { delay: 1 }, { isCut: true }])
       digests.add(await play(change));

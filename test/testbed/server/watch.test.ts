@@ -119,7 +119,9 @@ test('WatchNetwork filters packets and traces by node and by kind', async () => 
   });
 });
 
-test('WatchNetwork tells a slow client how many events it missed, and rejects an expired resume token', async () => {
+test('WatchNetwork tells a slow client how many events it missed, and rejects an expired resume token', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestNetwork('complete', 60);
   const all = stepReader(networks.watchNetwork({}));
   const { resumeToken } = await all.next();
@@ -133,7 +135,7 @@ test('WatchNetwork tells a slow client how many events it missed, and rejects an
   expect(items.at(-1)).toBe('missedEventCount');
 });
 
-test('WatchNetwork with aggregate_interval reports totals per interval', async () => {
+test('WatchNetwork with aggregate_interval reports totals per interval', { tags: ['slow'] }, async () => {
   const { networks, node } = await startTestNetwork('regular:4', 200);
   const watch = stepReader(networks.watchNetwork({ aggregateInterval: toDuration(1_000) }));
   await watch.next();

@@ -104,7 +104,7 @@ class LessonDriver {
   }
 }
 
-test('the introductory lesson advances as rumors spread and a link is cut and healed', async () => {
+test('the introductory lesson advances as rumors spread and a link is cut and healed', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(INTRO_LESSON);
   const { api, name: network } = driver;
   const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2'] } };
@@ -132,7 +132,7 @@ test('the lesson on random spreading reports that the rumor missed some nodes', 
   expect(driver.runner.caption).toMatch(/1\d of 20 nodes and stopped/);
 });
 
-test('the partition lesson ends when the rumor crosses the healed partition', async () => {
+test('the partition lesson ends when the rumor crosses the healed partition', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(LESSONS[1] as Lesson);
   await driver.answer('Only the west');
   await driver.advanceUntil('Only the west has the rumor');
@@ -149,7 +149,9 @@ test('the recovery lesson ends when the restarted node gets its message back', a
   await driver.advanceUntil('Her neighbors sent her own message back');
 });
 
-test('the lesson on traffic compares three trial runs and then deletes their networks', async () => {
+test('the lesson on traffic compares three trial runs and then deletes their networks', {
+  tags: ['slow'],
+}, async () => {
   const driver = await LessonDriver.start(LESSONS[3] as Lesson);
   await driver.advanceUntil('How often should they compare?');
   const shown = driver.model.rumors.newest[0]?.countReplicas(driver.model.changes.states, driver.model.now);
@@ -161,7 +163,9 @@ test('the lesson on traffic compares three trial runs and then deletes their net
   await expect(driver.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
 
-test('the lesson about a lying node ends when the user selects the node that alters messages', async () => {
+test('the lesson about a lying node ends when the user selects the node that alters messages', {
+  tags: ['slow'],
+}, async () => {
   const driver = await LessonDriver.start(LESSONS[4] as Lesson);
   await driver.runner.findAlteredRumors();
   const { rumor, isOriginal } = driver.textComparison.value as RumorTextComparison;

@@ -219,7 +219,7 @@ describe('NetworkWatcher', () => {
     });
   });
 
-  test('NetworkWatcher receives each event exactly once despite repeated disconnects', async () => {
+  test('NetworkWatcher receives each event exactly once despite repeated disconnects', { tags: ['slow'] }, async () => {
     const steps = fc.array(fc.oneof(fc.constant('lose' as const), fc.nat(8)), { maxLength: 12 });
     await fc.assert(
       fc.asyncProperty(steps, async (script) => {

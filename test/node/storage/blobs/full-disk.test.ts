@@ -85,7 +85,9 @@ test('a block store keeps every accepted file when the disk fills up at any writ
   expect(fullAt).toBeGreaterThan(8);
 });
 
-test('a partial write from an earlier run does not corrupt files that are stored later', async () => {
+test('a partial write from an earlier run does not corrupt files that are stored later', {
+  tags: ['slow'],
+}, async () => {
   for (let fullAt = 1; fullAt <= 4; fullAt++) {
     const directory = join(root, String(fullAt));
     const first = new BlockStore(IGNORED, await openDataDirectory(directory));
@@ -100,7 +102,9 @@ test('a partial write from an earlier run does not corrupt files that are stored
   }
 });
 
-test('a temporary block store rejects an upload while the disk is full, and accepts it after space is freed', async () => {
+test('a temporary block store rejects an upload while the disk is full, and accepts it after space is freed', {
+  tags: ['slow'],
+}, async () => {
   const store = new BlockStore(IGNORED, openTemporaryVolume());
   disk = new FillingDisk(1);
   const large = seededBytes(1_000 * 8_192);

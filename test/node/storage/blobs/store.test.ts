@@ -63,7 +63,9 @@ async function saveFile(metahash: string, name: string, into: string): Promise<n
 }
 
 describe('BlockStore', () => {
-  test('BlockStore serves reads in any order, whether the blocks are cached or on disk', async () => {
+  test('BlockStore serves reads in any order, whether the blocks are cached or on disk', {
+    tags: ['slow'],
+  }, async () => {
     const bytes = seededBytes(12 * MiB);
     const hashes: string[] = [];
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {

@@ -53,7 +53,9 @@ test('a node lists and reads its files in order after it was killed', async () =
   expect(await hasContent(next, hashes[1], small)).toBe(true);
 });
 
-test('DeleteFile frees only the chunks that no other file uses, and the deletion survives a restart', async () => {
+test('DeleteFile frees only the chunks that no other file uses, and the deletion survives a restart', {
+  tags: ['slow'],
+}, async () => {
   const common = randomBytes(MiB);
   const kept = Buffer.concat([common, randomBytes(MiB + 7)]);
   const node = await start();
@@ -143,7 +145,7 @@ test('replacing a file and aborting an upload free their chunks', async () => {
   await expect.poll(() => chunksSize()).toBe(0.5 * MiB);
 });
 
-test('a node recovers the files of a data directory that has no list of files', async () => {
+test('a node recovers the files of a data directory that has no list of files', { tags: ['slow'] }, async () => {
   const contents = [randomBytes(5 * MiB), randomBytes(20_000)];
   const node = await start();
   const hashes = [];

@@ -43,7 +43,9 @@ function expectAppendable(disk: TestLogDisk, texts: readonly string[]): void {
 }
 
 describe('log recovery with a damaged tail', () => {
-  test('log recovery restores every complete message without reporting data loss if the last write is truncated at any byte', () => {
+  test('log recovery restores every complete message without reporting data loss if the last write is truncated at any byte', {
+    tags: ['slow'],
+  }, () => {
     const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let end = lastGroup; end <= intact.newest.bytes.length; end++) {
@@ -79,7 +81,9 @@ describe('log recovery with a damaged tail', () => {
     expectAppendable(disk, read.texts);
   });
 
-  test('log recovery reports possible data loss and returns no corrupt message if any bit of the last write is flipped after a reboot', () => {
+  test('log recovery reports possible data loss and returns no corrupt message if any bit of the last write is flipped after a reboot', {
+    tags: ['slow'],
+  }, () => {
     const { disk: intact, lastGroup } = killedLog();
     intact.bootId = 'boot-2';
     const found = new Set<string>();
@@ -106,7 +110,9 @@ describe('log recovery with a damaged tail', () => {
     expect(openLog(disk.afterKill()).store.dataLossReason).toBe(dataLossReason);
   });
 
-  test("log recovery scans past a damaged record quickly even if later messages resemble the log's own headers", () => {
+  test("log recovery scans past a damaged record quickly even if later messages resemble the log's own headers", {
+    tags: ['slow'],
+  }, () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -163,20 +169,24 @@ describe('log recovery with a flipped bit or a zeroed sector at any offset', () 
     ['was closed before a reboot', true, 'boot-2'],
     ['was left by a killed process', false, 'boot-1'],
     ['was left by a machine crash', false, 'boot-2'],
-  ])('log recovery keeps the position and the ID of every message in a damaged log that %s', (_, isClosed, bootId) => {
-    const intact = new TestLogDisk();
-    const { store } = openLog(intact);
-    saveEach(intact, store, range(1, 30));
-    if (isClosed) store.close(() => {});
-    intact.run();
-    intact.bootId = bootId;
-    const all = range(1, 30).join(' ');
-    const silent = [...damaged(intact)].flatMap((disk, at) => {
-      const found = tryToOpen(disk);
-      return found.replaceAll('not ', '') === all ? [] : [`${at}: ${found}`];
-    });
-    expect(silent).toEqual([]);
-  });
+  ])(
+    'log recovery keeps the position and the ID of every message in a damaged log that %s',
+    { tags: ['slow'] },
+    (_, isClosed, bootId) => {
+      const intact = new TestLogDisk();
+      const { store } = openLog(intact);
+      saveEach(intact, store, range(1, 30));
+      if (isClosed) store.close(() => {});
+      intact.run();
+      intact.bootId = bootId;
+      const all = range(1, 30).join(' ');
+      const silent = [...damaged(intact)].flatMap((disk, at) => {
+        const found = tryToOpen(disk);
+        return found.replaceAll('not ', '') === all ? [] : [`${at}: ${found}`];
+      });
+      expect(silent).toEqual([]);
+    },
+  );
 });
 
 describe('log recovery with a damaged header in the newest segment', () => {
@@ -205,20 +215,24 @@ describe('log recovery with a damaged header in the newest segment', () => {
 });
 
 describe('log recovery with damage before synced messages', () => {
-  test.each([true, false])('a flipped bit at any offset costs at most one message (with index: %s)', (hasIndex) => {
-    const { disk: intact, lastGroup } = killedLog();
-    if (!hasIndex) intact.indexes.files.clear();
-    const found = new Set<string>();
-    for (let at = 0; at < lastGroup; at++) {
-      const { store, read } = openLog(flipBit(intact, at, 1 << (at % 8)));
-      found.add((hasIndex && store.dataLossReason) || idsOf(read));
-    }
-    const without = (lost: number) =>
-      range(1, 9)
-        .map((id) => (id === lost ? `not ${id}` : id))
-        .join(' ');
-    expect(found).toEqual(new Set(range(0, 6).map(without)));
-  });
+  test.each([true, false])(
+    'a flipped bit at any offset costs at most one message (with index: %s)',
+    { tags: ['slow'] },
+    (hasIndex) => {
+      const { disk: intact, lastGroup } = killedLog();
+      if (!hasIndex) intact.indexes.files.clear();
+      const found = new Set<string>();
+      for (let at = 0; at < lastGroup; at++) {
+        const { store, read } = openLog(flipBit(intact, at, 1 << (at % 8)));
+        found.add((hasIndex && store.dataLossReason) || idsOf(read));
+      }
+      const without = (lost: number) =>
+        range(1, 9)
+          .map((id) => (id === lost ? `not ${id}` : id))
+          .join(' ');
+      expect(found).toEqual(new Set(range(0, 6).map(without)));
+    },
+  );
 
   test("log recovery does not mistake a payload for log records unless the payload uses the segment's checksum salt", () => {
     const other = new TestLogDisk();
@@ -318,7 +332,9 @@ function findRecoveryError(seed: number): string | undefined {
   return undefined;
 }
 
-test(`the log recovers every saved message and no forged message after ${CRASHES} successive crashes with torn writes, for ${SEEDS.length} seeds`, () => {
+test(`the log recovers every saved message and no forged message after ${CRASHES} successive crashes with torn writes, for ${SEEDS.length} seeds`, {
+  tags: ['slow'],
+}, () => {
   const failures: string[] = [];
   for (const seed of SEEDS) {
     const failure = findRecoveryError(seed);

@@ -116,7 +116,7 @@ describe('compactLog', () => {
     await close(store);
   });
 
-  test('compactLog removes the oldest messages that are beyond the size limit', async () => {
+  test('compactLog removes the oldest messages that are beyond the size limit', { tags: ['slow'] }, async () => {
     const { store } = openLog(openLogDirectory(directory));
     for (const id of range(1, 2_000)) store.append(message(id, 'x'.repeat(1_000)));
     await close(store);

@@ -142,7 +142,9 @@ describe('LogStore', () => {
 });
 
 describe('LogStore on a failing disk', () => {
-  test('LogStore reports a full disk to waiting callers, keeps the saved messages, and resumes when space is freed', () => {
+  test('LogStore reports a full disk to waiting callers, keeps the saved messages, and resumes when space is freed', {
+    tags: ['slow'],
+  }, () => {
     const found = new Set<string>();
     for (const room of range(0, 90)) {
       const disk = new TestLogDisk();

@@ -78,7 +78,9 @@ test('a waiting caller resumes before an action that is scheduled for the same m
   expect(done).toEqual(['answered', 'planned']);
 });
 
-test('the emulator spreads a busy millisecond over several event-loop iterations, and wait conditions see only the state at its end', async () => {
+test('the emulator spreads a busy millisecond over several event-loop iterations, and wait conditions see only the state at its end', {
+  tags: ['slow'],
+}, async () => {
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let iterations = 0;
@@ -283,7 +285,9 @@ test("interrupting the simulator at an event limit does not change the run's dig
   expect(simulators[1]?.digest).toBe(simulators[0]?.digest);
 });
 
-test('a run has the same traffic whether the emulator passes packets and packet bundles as objects or as encoded bytes', () => {
+test('a run has the same traffic whether the emulator passes packets and packet bundles as objects or as encoded bytes', {
+  tags: ['slow'],
+}, () => {
   const run = (encoded: boolean) => {
     const random = new Random(3);
     const simulator = simulate({

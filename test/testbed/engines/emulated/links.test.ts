@@ -12,7 +12,9 @@ import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js
 
 const SMALL_NODE_COUNT = 6;
 
-test('LinkTable matches a reference model after any sequence of link additions and removals', () => {
+test('LinkTable matches a reference model after any sequence of link additions and removals', {
+  tags: ['slow'],
+}, () => {
   const topologies = fc.constantFrom('ring', 'complete', 'star');
   const pairs = fc.array(fc.tuple(fc.nat(SMALL_NODE_COUNT - 1), fc.nat(SMALL_NODE_COUNT - 1)), { maxLength: 60 });
   fc.assert(

@@ -56,7 +56,9 @@ function idsByOrigin(all: readonly Acceptance[]): ReadonlyMap<string, readonly n
   return found;
 }
 
-test("the deliveries inferred from traffic match the nodes' own reports despite packet loss, duplication and delay", async () => {
+test("the deliveries inferred from traffic match the nodes' own reports despite packet loss, duplication and delay", {
+  tags: ['slow'],
+}, async () => {
   const names = ['n0', 'n1', 'n2', 'n3', 'n4'];
   const faults = new ActiveFaults(new Random(7).fork('faults'), names, [
     { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.2 } },

@@ -86,7 +86,7 @@ test('a process exits instead of blocking if the testbed never opens its pipes',
   expect((await run('cat', { pipes })).status).toBe(0);
 });
 
-test("a process's exit is reported even if a child process keeps its output open", async () => {
+test("a process's exit is reported even if a child process keeps its output open", { tags: ['slow'] }, async () => {
   const { lines, status } = await run('setsid sleep 5 & echo over');
   expect([lines.at(-1)?.text, status]).toEqual(['over', 0]);
 });

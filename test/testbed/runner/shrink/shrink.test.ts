@@ -70,7 +70,9 @@ assert: [inOrder, {delivered: {within: 2 s}}]`);
     expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (linkFailure|partition): .* \}$/m);
   });
 
-  test('shrink keeps a permanent partition instead of reproducing the failure with a missing link', async () => {
+  test('shrink keeps a permanent partition instead of reproducing the failure with a missing link', {
+    tags: ['slow'],
+  }, async () => {
     const smallest = await smallestOf(`
 timeout: 8 s
 timeline: [{at: 1 s, crash: n2}, {at: 1.2 s, partition: [n4, "*"]}]
@@ -81,6 +83,7 @@ assert: noneLost`);
 
   test.each(['coverage: { at: 4 s, atLeast: 99% }', 'residue: { atMost: 0 }'])(
     'shrink keeps the network connected if the failure is an undelivered rumor: %s',
+    { tags: ['slow'] },
     async (assertion) => {
       const text = `settings: { antiEntropy: 0, earlyStatusDelay: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
       const { nodes, links, messages } = sizeOf(await smallestOf(text));
@@ -97,7 +100,7 @@ assert: noneLost`);
     await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));
   });
 
-  test('if two assertions fail, shrink chooses the failure that can be reduced', async () => {
+  test('if two assertions fail, shrink chooses the failure that can be reduced', { tags: ['slow'] }, async () => {
     const smallest = await smallestOf(
       'end: 5 s\nassert: [{ packetsLost: { atLeast: 9 } }, { maxHops: { atMost: 1 } }]',
     );
@@ -112,7 +115,9 @@ assert: noneLost`);
     expect(result?.failurePoint?.reason).toMatch(/^ann published a message/);
   });
 
-  test('shrink keeps a working link if a message was lost because its publisher restarted and lost its state', async () => {
+  test('shrink keeps a working link if a message was lost because its publisher restarted and lost its state', {
+    tags: ['slow'],
+  }, async () => {
     const scenario = read(`
 nodes: 4
 topology: ring
@@ -206,7 +211,7 @@ assert: noneLost`);
     expect(await shrinkAll('assert: noneLost')).toBeUndefined();
   });
 
-  test('shrink returns the smallest scenario found so far if the search is aborted', async () => {
+  test('shrink returns the smallest scenario found so far if the search is aborted', { tags: ['slow'] }, async () => {
     const stop = new AbortController();
     const options = { ...OPTIONS, signal: stop.signal, onTrial: () => stop.abort() };
     const scenario = read(
@@ -216,7 +221,9 @@ assert: noneLost`);
     expect([result.isDone, result.trialCount]).toEqual([false, 1]);
   });
 
-  test('shrink returns the smallest scenario even if the search for the point of failure is aborted', async () => {
+  test('shrink returns the smallest scenario even if the search for the point of failure is aborted', {
+    tags: ['slow'],
+  }, async () => {
     const scenario = read(
       `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
     );

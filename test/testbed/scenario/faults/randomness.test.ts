@@ -45,7 +45,9 @@ describe('fault rates over 100,000 datagrams', () => {
     },
   );
 
-  test('a burst loss fault matches the loss rate and mean burst length of its Gilbert-Elliott parameters', () => {
+  test('a burst loss fault matches the loss rate and mean burst length of its Gilbert-Elliott parameters', {
+    tags: ['slow'],
+  }, () => {
     for (const seed of [1, 2, 3])
       expect(Math.abs(lossRate(BURSTS, seed) - lossRateOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
     const active = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
@@ -67,7 +69,7 @@ describe('fault rates over 100,000 datagrams', () => {
     ).toBeLessThan(0.005);
   });
 
-  test('a bandwidth limit drains its backlog at exactly the configured rate', () => {
+  test('a bandwidth limit drains its backlog at exactly the configured rate', { tags: ['slow'] }, () => {
     const active = withFault({ kind: 'bandwidth', bytesPerSecond: 7_777, queueBytes: 1e9 }, 1);
     const arrivals = Array.from({ length: PACKETS }, (_, at) => at + active.transitTime(0, 1, PAYLOAD_BYTES, at));
     expect(arrivals).toEqual(arrivals.map((_, at) => expect.closeTo(((at + 1) * 100_000) / 7_777, 2)));
@@ -149,7 +151,9 @@ function simulate(
 const open = (names: readonly string[], faults: readonly LinkFault[]) => new ActiveFaults(new Random(7), names, faults);
 
 describe('independence of fault randomness', () => {
-  test('adding or removing a fault on other links does not change what happens to a datagram', () => {
+  test('adding or removing a fault on other links does not change what happens to a datagram', {
+    tags: ['slow'],
+  }, () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), fault, fc.nat(4), datagrams, (faults, other, place, sent) => {
         const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });

@@ -370,7 +370,9 @@ graph [
   });
 });
 
-test('parseGraph mentions 20,000 unused GraphML default values in a single note instead of copying them to every edge', () => {
+test('parseGraph mentions 20,000 unused GraphML default values in a single note instead of copying them to every edge', {
+  tags: ['slow'],
+}, () => {
   const keys = Array.from({ length: 20_000 }, (_, at) => `<key id="k${at}" for="edge"><default>x</default></key>`).join(
     '',
   );

@@ -275,7 +275,7 @@ describe('resource limits for untrusted input', () => {
   test.each([
     ['a network file', (nodes: number) => countSteps(parseNetworkFileIncrementally(ringOf(nodes), 'net.yaml'))],
     ['a GraphML document', (nodes: number) => countSteps(parseGraphmlIncrementally(graphml(nodes)))],
-  ])('%s is parsed in a number of steps that is proportional to its size', (_what, steps) => {
+  ])('%s is parsed in a number of steps that is proportional to its size', { tags: ['slow'] }, (_what, steps) => {
     const [once, twice] = [steps(6_000), steps(12_000)];
     expect(once).toBeGreaterThan(5);
     expect(Math.abs(twice / once - 2)).toBeLessThan(0.3);
