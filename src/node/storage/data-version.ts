@@ -3,6 +3,7 @@
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { permissionAdvice } from './ensure-directory.js';
 
 /** The only format version that this release reads and writes. */
 export const DATA_FORMAT_VERSION = '2';
@@ -27,7 +28,7 @@ export function checkDataVersion(directory: string): void {
   if (version === undefined || version === DATA_FORMAT_VERSION) return;
   const problem = /^[1-9]\d{0,8}$/.test(version)
     ? `has format version ${version}, but this release of Peerster supports only version ${DATA_FORMAT_VERSION}; use the release that wrote it`
-    : `has a missing or damaged ${VERSION_FILE} file; write "${DATA_FORMAT_VERSION}" to that file if this release of Peerster wrote the directory`;
+    : `has a missing or damaged ${VERSION_FILE} file; run "echo ${DATA_FORMAT_VERSION} > ${VERSION_FILE}" there if this release of Peerster wrote the directory`;
   throw new PeersterError('DISK_FAILED', `data directory ${directory} ${problem}, or start with a new directory`);
 }
 
@@ -64,6 +65,9 @@ function readIfPresent<T>(directory: string, read: () => T): T | undefined {
     const { code, message } = error as NodeJS.ErrnoException;
     // The caller of `checkDataVersion` reports a path that is not a directory.
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
-    throw new PeersterError('DISK_FAILED', `cannot read the format version of data directory ${directory}: ${message}`);
+    throw new PeersterError(
+      'DISK_FAILED',
+      `cannot read the format version of data directory ${directory}: ${message}${permissionAdvice(error)}`,
+    );
   }
 }

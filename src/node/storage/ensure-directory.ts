@@ -27,6 +27,16 @@ function makeDirectory(path: string, mode: number): NodeJS.ErrnoException | unde
   }
 }
 
+/**
+ * Returns a hint for permission errors, which are common if the directory is mounted into a container or was created by
+ * root.
+ */
+export function permissionAdvice(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code === 'EACCES'
+    ? `; the node runs as user ${process.getuid?.()}, which needs write access to the directory`
+    : '';
+}
+
 export function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }

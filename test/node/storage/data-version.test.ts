@@ -14,7 +14,7 @@ const VERSION_FILE = 'FORMAT_VERSION';
 const SEGMENT = 'log/00000001.segment';
 const OLDER = 'has format version 1, but this release of Peerster supports only version 2; use the release';
 const NEWER = 'has format version 3, but this release of Peerster supports only version 2; use the release';
-const UNKNOWN = 'has a missing or damaged FORMAT_VERSION file; write "2"';
+const UNKNOWN = 'has a missing or damaged FORMAT_VERSION file; run "echo 2 > FORMAT_VERSION" there';
 
 const runLog = (...argv: string[]) => logCommand(argv, new FakeIo());
 

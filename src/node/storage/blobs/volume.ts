@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { ensureDirectory } from '../ensure-directory.js';
+import { ensureDirectory, permissionAdvice } from '../ensure-directory.js';
 import { openAndLockFile } from '../open-locked.js';
 import { OpenFile, syncDirectory, writeFullySync, writeReplacement } from './open-file.js';
 import { sha256 } from './sha256.js';
@@ -264,19 +264,9 @@ export async function openDataDirectory(directory: string): Promise<Volume> {
     if (error instanceof PeersterError) throw error;
     throw new PeersterError(
       'DISK_FAILED',
-      `cannot open data directory ${directory}: ${(error as Error).message}${adviceFor(error as NodeJS.ErrnoException)}`,
+      `cannot open data directory ${directory}: ${(error as Error).message}${permissionAdvice(error)}`,
     );
   }
-}
-
-/**
- * Returns a hint for permission errors, which are common if the directory is mounted into a container or was created by
- * root.
- */
-function adviceFor({ code }: NodeJS.ErrnoException): string {
-  return code === 'EACCES'
-    ? `; the node runs as user ${process.getuid?.()}, which needs write access to the directory`
-    : '';
 }
 
 /** Opens the journal and rebuilds the block index. Closes `fd`, the descriptor of the slot file, on failure. */

@@ -26,7 +26,7 @@ import { OpenFile, syncDirectory } from '../blobs/open-file.js';
 import { checkDataVersion, DATA_FORMAT_VERSION, LOG_DIRECTORIES, VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import { replaceFile } from '../partial-files.js';
+import { removeAbandonedFiles, replaceFile } from '../partial-files.js';
 import type { DiskCallback, IndexFiles, LogDisk, LogFile, LogProgress, ReadableFile } from './log-disk.js';
 import { ReserveFile } from './reserve-file.js';
 import { indexName, listSegments, repairName } from './segment.js';
@@ -72,6 +72,7 @@ function writeVersionFile(dataDirectory: string): void {
   const path = join(dataDirectory, VERSION_FILE);
   try {
     ensureDirectory(dataDirectory);
+    removeAbandonedFiles(dataDirectory);
     replaceFile(path, `${DATA_FORMAT_VERSION}\n`);
     syncDirectorySync(dataDirectory);
   } catch (error) {
