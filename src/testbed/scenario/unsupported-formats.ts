@@ -182,10 +182,10 @@ export function checkEndpoints(rows: readonly TextRow[]): void {
  */
 function checkContacts(rows: readonly TextRow[], supported: string): void {
   if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))
-    throw unsupportedFormatError('ONE simulator contact trace', supported);
+    throw unsupportedFormatError('ONE simulator contact trace', '"link" and "unlink" entries in the timeline');
   if (looksLikeContacts(rows))
     throw unsupportedFormatError(
-      'timestamped contact list (to read it as an edge list, add a header line such as "time source target" or "source target weight")',
+      'timestamped contact list (to load it as a graph, add a header line such as "time source target" or "source target weight")',
       supported,
     );
 }

@@ -197,7 +197,7 @@ describe('parseGraph with an edge list', () => {
     ['node;neighbors\na;b,c\nb;c,d', 'line 2: "a;b,c" has several names in one column'],
     ['a pp b\nb pp c', 'line 1: "a pp b" has more than two names'],
     ['20 1 2\n20 2 3\n40 1 2', 'unsupported file format: timestamped contact list'],
-    ['100 CONN 1 2 up\n200 CONN 1 2 down', 'unsupported file format: ONE simulator contact trace'],
+    ['100 CONN 1 2 up\n200 CONN 1 2 down', 'ONE simulator contact trace; convert the file to "link" and "unlink"'],
     ['source,target,delay\na,b,-3', 'line 2: invalid link delay "-3"'],
     [
       'graph G {\n a -- b;\n}',
