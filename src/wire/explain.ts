@@ -138,6 +138,8 @@ function dispositionOf(
     return { dropped: true, reason: packet, message: describeDecodeError(packet, fields, parseError, bytes) };
   const reason = packet.kind === 'bundle' || isPathPacket(packet) ? undefined : validatePacket(packet);
   if (reason === undefined) return { dropped: false, kind: messageKindOf(packet) };
+  if (reason === 'malformed' && packet.kind !== 'rumor' && packet.kind !== 'routeRumor')
+    return { dropped: true, reason, message: 'a field has an invalid length or value' };
   return { dropped: true, reason, message: VALIDATION_MESSAGES[reason] ?? '' };
 }
 

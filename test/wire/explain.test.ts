@@ -107,6 +107,7 @@ describe('explanation of dropped datagrams', () => {
     ['5d0102', 'dropped: malformed: at byte 1: a fixed-width field requires 4 bytes, but only 2 remain'],
     ['1206108080808010', 'dropped: malformed: at byte 3: id is out of range: 4294967296 (maximum: 4294967295)'],
     ['58ffffffffffffffffffff01', 'dropped: malformed: at byte 1: a number is longer than the 10-byte varint limit'],
+    ['d201022005', 'dropped: malformed: a field has an invalid length or value'],
     [
       '1a068a0100900101',
       'dropped: bad-status: a Status must not specify both a range and a list of origins, have more than one purpose, or have an unknown kind of history',
