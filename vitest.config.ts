@@ -49,7 +49,7 @@ export default defineConfig({
     tags: [
       {
         name: 'slow',
-        description: 'An in-process test that takes half a second or more. `make test-all` runs it.',
+        description: 'An in-process test that takes 300 ms or more. `make test-all` runs it.',
         timeout: 300_000,
       },
       {

@@ -130,7 +130,9 @@ describe('file RPCs', () => {
     expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual([]);
   });
 
-  test('file RPCs report an invalid metahash, a missing source, an unresponsive source and an unknown file', async () => {
+  test('file RPCs report an invalid metahash, a missing source, an unresponsive source and an unknown file', {
+    tags: ['slow'],
+  }, async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 300 });
     const metahash = 'ab'.repeat(32);
     expect(await callError(all(client.downloadFile({ metahash: 'xyz', name: 'x', sources: ['bob'] })))).toMatchObject({
@@ -162,7 +164,7 @@ describe('file RPCs', () => {
     expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELED' });
   });
 
-  test('DownloadFile strips directories from the requested file name', async () => {
+  test('DownloadFile strips directories from the requested file name', { tags: ['slow'] }, async () => {
     const [ann, bob] = await startPair();
     put('film', seededBytes(10_000));
     const metahash = await share(ann.client, 'film');

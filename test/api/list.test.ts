@@ -140,7 +140,9 @@ test('ListMessages limits a page to about 1 MiB', async () => {
   for (const page of pages) expect(page.length).toBeLessThanOrEqual(130);
 });
 
-test('a page of messages with three-byte UTF-8 characters stays within the gRPC message size limit', async () => {
+test('a page of messages with three-byte UTF-8 characters stays within the gRPC message size limit', {
+  tags: ['slow'],
+}, async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 500; i++) control.accept('bob', '語'.repeat(2_730));
   expect((await allPages(client, { pageSize: 1_000 })).flat()).toHaveLength(500);

@@ -95,7 +95,9 @@ describe('membership RPCs', () => {
     expect((await client.getNode({})).node?.membership?.tags).toEqual(tags);
   });
 
-  test('WatchMembers delivers every change in order, and replaces an overflowed queue with a snapshot', async () => {
+  test('WatchMembers delivers every change in order, and replaces an overflowed queue with a snapshot', {
+    tags: ['slow'],
+  }, async () => {
     const node = await startMember('ann');
     const { watchMembers } = createMemberReaders(new ServiceContext(node, '', node.closing));
     const stream = watchMembers({}, createCallContext({ headers: [], signal: new AbortController().signal }));
@@ -118,7 +120,9 @@ describe('membership RPCs', () => {
     await expect(watch.next()).rejects.toMatchObject({ code: 'CLOSED' });
   });
 
-  test('the HTTP gateway streams WatchMembers and ends a long poll at the next change', async () => {
+  test('the HTTP gateway streams WatchMembers and ends a long poll at the next change', {
+    tags: ['slow'],
+  }, async () => {
     const { web } = await startWebServer(await startMember('ann'));
     const response = await fetch(`${web.url}/peerster.v1.NodeService/WatchMembers`, {
       method: 'POST',

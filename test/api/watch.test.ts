@@ -68,7 +68,9 @@ test('a watcher does not receive a shared response that lacks newer messages', a
   expect(messagesOf(await late.next()).map(({ text }) => text)).toEqual(['a', 'b']);
 });
 
-test('watchers that catch up from different positions reach a common position after one response', async () => {
+test('watchers that catch up from different positions reach a common position after one response', {
+  tags: ['slow'],
+}, async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 2 * LIMITS.batchMessages; i++) control.accept('bob', 'x');
   const { messages } = await client.listMessages({ pageSize: 3 });
@@ -82,7 +84,9 @@ test('watchers that catch up from different positions reach a common position af
   expect(positions).toEqual(Array(3).fill(LIMITS.batchMessages));
 });
 
-test('responses are smaller while a process has many watchers, even if their filters differ', async () => {
+test('responses are smaller while a process has many watchers, even if their filters differ', {
+  tags: ['slow'],
+}, async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 2 * LIMITS.batchMessages; i++) control.accept('bob', 'x');
   const readFirstBatch = async (): Promise<number> => {
@@ -258,7 +262,9 @@ test('the maximum progress_interval does not overflow the progress timer', async
   expect((await watch.next()).event?.$case).toBe('batch');
 });
 
-test('the server applies backpressure to a stalled watcher and later delivers every message', async () => {
+test('the server applies backpressure to a stalled watcher and later delivers every message', {
+  tags: ['slow'],
+}, async () => {
   const control = new FakeControl();
   let furthest = 0;
   const read = control.log.read.bind(control.log);

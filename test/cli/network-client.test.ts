@@ -133,7 +133,9 @@ describe('network server commands', () => {
     expect(await outputOf('heal')).toBe('no active faults to heal\n');
   });
 
-  test('the explain and run-until commands report missing deliveries until crashed and paused nodes recover', async () => {
+  test('the explain and run-until commands report missing deliveries until crashed and paused nodes recover', {
+    tags: ['slow'],
+  }, async () => {
     await outputOf('create', '--topology', 'line', '--nodes', '4', '--seed', '1');
     expect(await outputOf('crash', 'n4')).toBe('crashed: n4\n');
     expect(await outputOf('pause', 'n3')).toBe('paused: n3\n');

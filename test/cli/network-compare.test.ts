@@ -116,7 +116,9 @@ describe('peerster network run --compare', () => {
     expect((await run(path, '--strategy', 'tree')).status).toBe(0);
   });
 
-  test("--compare accepts the path of a custom strategy and lists that file among the report's inputs", async () => {
+  test("--compare accepts the path of a custom strategy and lists that file among the report's inputs", {
+    tags: ['slow'],
+  }, async () => {
     const argv = [file('own.yaml', NETWORK), '--compare', 'tree,examples/strategies/flood.ts'];
     const { status, io } = await run(...argv);
     expect([status, io.stderr]).toEqual([0, '']);
@@ -200,7 +202,7 @@ describe('peerster network run --compare', () => {
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });
 
-  test('notes about unused settings refer to the strategy that actually runs', async () => {
+  test('notes about unused settings refer to the strategy that actually runs', { tags: ['slow'] }, async () => {
     const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
     const { io } = await run(network, '--strategy', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual([

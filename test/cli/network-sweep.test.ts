@@ -239,7 +239,9 @@ test('sweep prints medians with confidence intervals and writes them as CSV and 
   expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('aria-label="time to 100% coverage"');
 });
 
-test('sweep --until requires at least 32 runs per parameter combination and allows up to 1,000 by default', async () => {
+test('sweep --until requires at least 32 runs per parameter combination and allows up to 1,000 by default', {
+  tags: ['slow'],
+}, async () => {
   const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--output-dir', results());
   expect([few.status, few.io.stderr]).toEqual([
     2,

@@ -20,7 +20,7 @@ describe('terminal tables', () => {
   });
 });
 
-test('formatTable handles a very large number of rows', () => {
+test('formatTable handles a very large number of rows', { tags: ['slow'] }, () => {
   const rows = Array.from({ length: 200_000 }, () => ['a']);
   expect(formatTable(['A'], rows)).toHaveLength(2 * 200_001);
 });

@@ -80,7 +80,9 @@ test('a member watch times out in virtual time in next() and in real time in a l
   expect(await network.advance(0)).toBe(start);
 });
 
-test('a member watch that is reconnecting advances virtual time in next() until its node restarts', async () => {
+test('a member watch that is reconnecting advances virtual time in next() until its node restarts', {
+  tags: ['slow'],
+}, async () => {
   const network = await openCluster();
   const watch = await open(network.node('n2').watchMembers({ timeout: 200 }));
   await watch.next();

@@ -46,7 +46,7 @@ describe('the default jitter', () => {
     expect(await descriptionsOf(network, 'baseline')).toEqual(expected);
   });
 
-  test('different seeds deliver simultaneous messages in different orders', async () => {
+  test('different seeds deliver simultaneous messages in different orders', { tags: ['slow'] }, async () => {
     const winners = new Set<string>();
     for (let seed = 0; seed < 12; seed++) {
       await using network = await createEmbeddedNetwork({ topology: 'complete', nodes: 3, seed });

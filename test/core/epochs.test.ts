@@ -298,7 +298,7 @@ describe('a node that is waiting for offered messages', () => {
     expect(gapsOf(node)).toEqual([]);
   });
 
-  test('postpones a declined later epoch until the earlier epoch is no longer on offer', () => {
+  test('postpones a declined later epoch until the earlier epoch is no longer on offer', { tags: ['slow'] }, () => {
     const page = status(
       [want(ann(1), 9), want(ann(2), 9)],
       { kind: 'range', after: '', upTo: undefined },

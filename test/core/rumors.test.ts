@@ -225,7 +225,9 @@ describe('origin limits', () => {
     expect(countAccepted(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('a node at its origin limit acknowledges but never requests rumors from new origins if the sender supports packet bundling', () => {
+  test('a node at its origin limit acknowledges but never requests rumors from new origins if the sender supports packet bundling', {
+    tags: ['slow'],
+  }, () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.receive(b, bundles).takeSent();
@@ -239,7 +241,9 @@ describe('origin limits', () => {
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });
   });
 
-  test('a node at its origin limit rate-limits acknowledgments for new origins if the sender does not support packet bundling', () => {
+  test('a node at its origin limit rate-limits acknowledgments for new origins if the sender does not support packet bundling', {
+    tags: ['slow'],
+  }, () => {
     const node = new NodeHarness({ peers: [a] });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.node.endIteration();

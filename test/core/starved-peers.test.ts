@@ -147,7 +147,9 @@ test('a message that replaces a route rumor reaches all 70 neighbors of a busy n
   expect(star.leaves.filter((leaf) => leaf.log.includes('Ref 1 text'))).toHaveLength(70);
 });
 
-test('a node examines only a few origins at a time when a neighbor is behind on thousands of origins', () => {
+test('a node examines only a few origins at a time when a neighbor is behind on thousands of origins', {
+  tags: ['slow'],
+}, () => {
   const star = new Star(1).run(3_000);
   star.hub
     .receive(SOURCE, ...rumorsFromOrigins(4_000, 'x'.repeat(1_000)))

@@ -337,7 +337,9 @@ describe('removing a neighbor from a tree', () => {
 });
 
 describe('malicious neighbors in a tree', () => {
-  test('a node sends a bounded number of requests for fake origins that a neighbor advertises', () => {
+  test('a node sends a bounded number of requests for fake origins that a neighbor advertises', {
+    tags: ['slow'],
+  }, () => {
     const node = treeNode(a);
     for (let from = 0; from < 10_000; from += 100)
       node.receive(

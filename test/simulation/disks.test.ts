@@ -21,11 +21,15 @@ async function stormWithDisks(seed: number): ReturnType<typeof storm> {
 }
 
 describe('a ten-node network under random network and disk faults', () => {
-  test('under random network and disk faults, nodes lose no acknowledged message and never reuse a rumor ID or log offset', async () => {
+  test('under random network and disk faults, nodes lose no acknowledged message and never reuse a rumor ID or log offset', {
+    tags: ['slow'],
+  }, async () => {
     for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replayHint(seed)).toEqual([]);
   });
 
-  test('a simulation with random disk faults produces the same digest for the same seed', async () => {
+  test('a simulation with random disk faults produces the same digest for the same seed', {
+    tags: ['slow'],
+  }, async () => {
     for (const seed of seeds(1).slice(0, 1))
       expect((await stormWithDisks(seed)).digest, replayHint(seed)).toBe((await stormWithDisks(seed)).digest);
   });

@@ -160,7 +160,7 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
 describe.each(['course', 'cluster', 'membership'] as const)(
   'a neighbor that has declined the history (%s)',
   (setup) => {
-    test('does not complete the handover while another neighbor is missing the messages', () => {
+    test('does not complete the handover while another neighbor is missing the messages', { tags: ['slow'] }, () => {
       const { network, nodes, spawn } = start(setup, 3, { settings: { linkTimeout: 60_000 } });
       nodes[2].stop();
       const send = network.send.bind(network);

@@ -188,7 +188,7 @@ describe('Plumtree', () => {
       for (let rumor = 2; rumor <= 5; rumor++) expect(network.publish()).toEqual({ reached: nodes - 1, redundancy: 0 });
     });
 
-  test('Plumtree repairs its tree without anti-entropy after 10% of the nodes crash', async () => {
+  test('Plumtree repairs its tree without anti-entropy after 10% of the nodes crash', { tags: ['slow'] }, async () => {
     const network = new PlumtreeNetwork(200, await loadExampleStrategy('plumtree.ts'));
     network.publish();
     for (let node = 1; node <= 20; node++) network.crash(node);

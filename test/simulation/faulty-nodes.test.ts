@@ -198,7 +198,7 @@ describe('TrafficChecker with one faulty node', () => {
     },
   );
 
-  test('TrafficChecker reports no violations if no bug is injected', () => {
+  test('TrafficChecker reports no violations if no bug is injected', { tags: ['slow'] }, () => {
     const { all: violations, checked: seen } = runWithBug(undefined, 20);
     expect(formatViolations(violations)).toEqual([]);
     expect([...seen.keys()]).toEqual(expect.arrayContaining(['G1', 'G2', 'G3', 'G5', 'G10', 'R6', 'I6', 'A1']));

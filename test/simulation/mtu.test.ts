@@ -55,18 +55,22 @@ describe.each([
   test.each([
     ['mongering', false],
     ['tree', true],
-  ] as const)('%s delivers messages of all sizes and catches up at an MTU of 1280', (strategy, encoded) => {
-    const { network, seen } = open(mtu(1_280), { strategyFactory: BUILT_IN_STRATEGIES[strategy], encoded });
-    const sizes = [8_192, 2_000, ...Array.from({ length: 300 }, (_, at) => (at < 150 ? 60 : 900 + at))];
-    const published = sizes.map((size, at) => `${at}`.padEnd(size, '.'));
-    network.stopNode(2);
-    for (const text of published) network.publish(0, text);
-    network.run(3_000);
-    network.startNode(2, 'lost');
-    network.run(10_000);
-    expect(texts(network, 2)).toEqual(published);
-    expect(seen.maxBytes).toBeLessThanOrEqual(1_200);
-  });
+  ] as const)(
+    '%s delivers messages of all sizes and catches up at an MTU of 1280',
+    { tags: ['slow'] },
+    (strategy, encoded) => {
+      const { network, seen } = open(mtu(1_280), { strategyFactory: BUILT_IN_STRATEGIES[strategy], encoded });
+      const sizes = [8_192, 2_000, ...Array.from({ length: 300 }, (_, at) => (at < 150 ? 60 : 900 + at))];
+      const published = sizes.map((size, at) => `${at}`.padEnd(size, '.'));
+      network.stopNode(2);
+      for (const text of published) network.publish(0, text);
+      network.run(3_000);
+      network.startNode(2, 'lost');
+      network.run(10_000);
+      expect(texts(network, 2)).toEqual(published);
+      expect(seen.maxBytes).toBeLessThanOrEqual(1_200);
+    },
+  );
 
   test.each([
     [9_000, 4_000, 8_900],
@@ -81,7 +85,7 @@ describe.each([
     expect(sent.fragment.packetsOut).toBe(0);
   });
 
-  test('searches, downloads and private messages work at an MTU of 1280', () => {
+  test('searches, downloads and private messages work at an MTU of 1280', { tags: ['slow'] }, () => {
     const { network, seen } = open(mtu(1_280));
     network.act(0, ({ services }) => services.findRoute('n3', () => {}));
     network.run(3_000);
@@ -119,7 +123,9 @@ describe.each([
     expect(network.runUntil(() => texts(network, 2).length === 1, 60_000)).toBe(true);
   });
 
-  test('nodes use large datagrams while probes pass, fall back when the MTU shrinks, and do not probe when idle', () => {
+  test('nodes use large datagrams while probes pass, fall back when the MTU shrinks, and do not probe when idle', {
+    tags: ['slow'],
+  }, () => {
     let limit = 9_000;
     const { network, sent } = open((...link) => mtu(limit)(...link));
     /** Publishes ten long messages per second, and returns the number of fragments sent meanwhile. */

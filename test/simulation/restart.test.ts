@@ -6,7 +6,9 @@ import { replayHint, seeds } from '../support/seeds.js';
 const NODE_COUNT = 5;
 
 describe('two nodes with the same name', () => {
-  test('two nodes with the same name report ID collisions, stop retransmitting the conflicting rumors, and still deliver other messages', () => {
+  test('two nodes with the same name report ID collisions, stop retransmitting the conflicting rumors, and still deliver other messages', {
+    tags: ['slow'],
+  }, () => {
     for (const seed of seeds(3)) {
       const network = new MemoryNetwork(seed);
       const nodes = ring(network, NODE_COUNT);

@@ -75,7 +75,9 @@ describe('runReplay', () => {
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
-  test('runReplay uses the emulated engine even if the replay requests another engine', async () => {
+  test('runReplay uses the emulated engine even if the replay requests another engine', {
+    tags: ['slow'],
+  }, async () => {
     const { api, finished } = await startReplay({ shape: PAIR, engine: NetworkEngine.LOCAL });
     const { network } = await api.networks.getNetwork({ network: (await finished).network });
     expect(network?.engine).toBe(NetworkEngine.EMULATED);

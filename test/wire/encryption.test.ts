@@ -222,7 +222,7 @@ describe('EncryptionLayer', () => {
     expect([restarted.received, restarted.drops]).toEqual([['keepalive'], ['no-session']]);
   });
 
-  test('reaches a restarted peer under 30% packet loss', () => {
+  test('reaches a restarted peer under 30% packet loss', { tags: ['slow'] }, () => {
     let inTime = 0;
     for (let seed = 1; seed <= 40; seed++) {
       const network = new TappedNetwork(seed);
@@ -537,7 +537,7 @@ describe('an encrypted cluster', () => {
     return { network, nodes, first: nodes[0] as MemoryNode };
   }
 
-  test('reveals no name or payload, respects the datagram size, and counts the true sizes', () => {
+  test('reveals no name or payload, respects the datagram size, and counts the true sizes', { tags: ['slow'] }, () => {
     const { network, nodes, first } = startCluster();
     const text = 'confidential '.repeat(300);
     first.publish(text);

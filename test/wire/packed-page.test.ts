@@ -17,19 +17,23 @@ describe('MemorySegments', () => {
     { limit: 'no limit', entries: 10_000, bytes: 1e9 },
     { limit: 'a limit on entries', entries: 1_700, bytes: 1e9 },
     { limit: 'a limit on bytes near the unpacked tail', entries: 10_000, bytes: 150_000 },
-  ])('returns and evicts the same entries as a log of objects, with $limit', ({ entries, bytes }) => {
-    const [plain, packed] = [undefined, new MemorySegments()].map((store) => {
-      const evicted: LogEntry[] = [];
-      const log = new MessageLog(entries, bytes);
-      log.evicted = evicted;
-      if (store !== undefined) log.keepIn(store);
-      for (let position = 0; position < 3_000; position++) log.append(variedEntry(position));
-      const retained = Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index));
-      return { evicted, retained, bytes: log.bytes };
-    });
-    deepStrictEqual(packed, plain); // Much faster than `toEqual` for thousands of byte arrays.
-    expect(plain?.retained.length).toBeGreaterThan(1_024);
-  });
+  ])(
+    'returns and evicts the same entries as a log of objects, with $limit',
+    { tags: ['slow'] },
+    ({ entries, bytes }) => {
+      const [plain, packed] = [undefined, new MemorySegments()].map((store) => {
+        const evicted: LogEntry[] = [];
+        const log = new MessageLog(entries, bytes);
+        log.evicted = evicted;
+        if (store !== undefined) log.keepIn(store);
+        for (let position = 0; position < 3_000; position++) log.append(variedEntry(position));
+        const retained = Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index));
+        return { evicted, retained, bytes: log.bytes };
+      });
+      deepStrictEqual(packed, plain); // Much faster than `toEqual` for thousands of byte arrays.
+      expect(plain?.retained.length).toBeGreaterThan(1_024);
+    },
+  );
 
   test('finds messages by ID while whole segments are sealed and evicted', { tags: ['slow'] }, () => {
     const [log, segments] = [new MessageLog(70_000), new MemorySegments()];

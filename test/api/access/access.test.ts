@@ -59,7 +59,9 @@ test('a caller cannot raise its scope with the peerster-scope header', { tags: [
   await expect(client.shareFile(sharePathRequests('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test('a caller can lower its scope with the peerster-scope header, as the network server does when forwarding', async () => {
+test('a caller can lower its scope with the peerster-scope header, as the network server does when forwarding', {
+  tags: ['slow'],
+}, async () => {
   const { server, directory } = await startSecureServer();
   const admin = await makeClientDirectory(directory, 'admin');
   const callAs = (scope: string) =>

@@ -81,7 +81,9 @@ describe('EmbeddedNode.files', () => {
     expect(readFileSync(join(directory, 'B', 'copy'))).toHaveLength(5);
   });
 
-  test('a download continues after the caller stops reading, and fails with DOWNLOAD_CANCELED when it is canceled', async () => {
+  test('a download continues after the caller stops reading, and fails with DOWNLOAD_CANCELED when it is canceled', {
+    tags: ['slow'],
+  }, async () => {
     const [a, b] = await startPair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();

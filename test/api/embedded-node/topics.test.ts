@@ -29,7 +29,7 @@ async function list(client: Node, topic: string): Promise<string[]> {
   return payloads;
 }
 
-test('binary messages are replicated, filtered by topic and restored after a restart', async () => {
+test('binary messages are replicated, filtered by topic and restored after a restart', { tags: ['slow'] }, async () => {
   const options = { cluster: 'red', uiPort: 0 };
   const data = join(directory, 'ann');
   const bob = await startNode('Bob', options);

@@ -10,7 +10,7 @@ import { newDirectory } from '../../support/test-directory.js';
 import { callError } from '../test-server.js';
 import { call, exchangeRaw, sendRequest, startWebServer } from './test-web-server.js';
 
-test('a JSON error has the same code, message and reason as the gRPC error', async () => {
+test('a JSON error has the same code, message and reason as the gRPC error', { tags: ['slow'] }, async () => {
   const { client, web } = await startWebServer();
   const { message, reason } = await callError(client.sendMessage({ text: '' }));
   const { status, text } = await call(web.url, 'SendMessage', { text: '' });

@@ -63,7 +63,7 @@ describe('metahashes', () => {
     }
   });
 
-  test('the two-level hash tree of a 1 GiB file can be read block by block', () => {
+  test('the two-level hash tree of a 1 GiB file can be read block by block', { tags: ['slow'] }, () => {
     const blocks = new Map<string, Uint8Array>();
     let count = 0;
     const counting = (): Uint8Array => {

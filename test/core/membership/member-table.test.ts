@@ -214,7 +214,7 @@ describe('repair', () => {
     expect(joiner.table.members.count('alive')).toBe(1_002);
   });
 
-  test('sends only the ranges that differ', () => {
+  test('sends only the ranges that differ', { tags: ['slow'] }, () => {
     const network = new TableNetwork();
     const [a, b] = network.chain('a', 'b');
     const record = attachMembers(network, a, 1_000)[500] as MemberRecord;
@@ -414,7 +414,7 @@ describe('hostile records', () => {
     expect(a.table.recordOf(b.table.self.epoch)).toEqual(b.table.self);
   });
 
-  test('bounds the table, and neither lists nor forwards unconnected records', () => {
+  test('bounds the table, and neither lists nor forwards unconnected records', { tags: ['slow'] }, () => {
     const network = new TableNetwork();
     const [a, b, c] = network.chain('a', 'b', 'c');
     const forged = chainOfRecords(network, a.table.self, LIMITS.memberRecords + 100);

@@ -146,7 +146,9 @@ test('a search finds all matching files even if the results exceed one datagram'
   await expect.poll(async () => (await first.files.searchAll('^file', 1, 500)).toSorted()).toEqual(names.toSorted());
 });
 
-test('a search request with a large budget does not circulate repeatedly in a ring topology', async () => {
+test('a search request with a large budget does not circulate repeatedly in a ring topology', {
+  tags: ['slow'],
+}, async () => {
   const ring = await openLine();
   await ring[2].addPeers([ring[0].address]);
   await ring[0].files.searchAll('x', 1_000, 300);

@@ -167,7 +167,7 @@ describe('packet limits', () => {
     expect(reached()).toEqual(['malformed']);
   });
 
-  test('the node keeps a limited number of rumor packets that await an ack', async () => {
+  test('the node keeps a limited number of rumor packets that await an ack', { tags: ['slow'] }, async () => {
     const { deliver, sent, reached } = await open();
     for (let at = 0; at < COURSE_LIMITS.pendingAcks + 3; at++) deliver('rumor', { Rumors: [] });
     deliver('rumor', { Rumors: [{ Origin: 'a', Sequence: 1, Msg: chat('hi') }] });
@@ -267,7 +267,9 @@ describe('search limits', () => {
     expect(reached()).toEqual(['searches', 'fieldLength']);
   });
 
-  test('search replies cannot grow the naming store or the catalog beyond their limits', async () => {
+  test('search replies cannot grow the naming store or the catalog beyond their limits', {
+    tags: ['slow'],
+  }, async () => {
     const { node, deliver, reached, search } = await open();
     for (let round = 0; round < 5; round++) {
       const Responses = range(4_100, (at) => ({ Name: `${round}.${at}`, Metahash: 'a' }));

@@ -90,7 +90,9 @@ describe('LineWriter on standard output', () => {
     return all;
   }
 
-  test('LineWriter does not block on a full pipe, and delivers every line once the other end starts reading', async () => {
+  test('LineWriter does not block on a full pipe, and delivers every line once the other end starts reading', {
+    tags: ['slow'],
+  }, async () => {
     const child = spawnWriter();
     await once(child.stderr, 'data');
     const all = text(child.stdout);

@@ -92,7 +92,9 @@ describe('DiskSegments', () => {
     expect(disk.files.size).toBeGreaterThan(2);
   });
 
-  test('reads little more than the newest segment at startup, and each byte once for a sequential reader', () => {
+  test('reads little more than the newest segment at startup, and each byte once for a sequential reader', {
+    tags: ['slow'],
+  }, () => {
     let reads = { bytes: 0 };
     const { ann, disk, log } = restartWithMessages((copy) => void (reads = countReads(copy)));
     expect(reads.bytes).toBeLessThan(disk.newest.bytes.length + 40_000);
@@ -121,7 +123,7 @@ describe('DiskSegments', () => {
     ['belongs to another segment', (files) => files.set(1, files.get(2) ?? [])],
     ['has damaged rows', (files) => files.get(1)?.[0]?.fill(7, -2)],
     ['has no summary', (files) => files.get(1)?.pop()],
-  ])('rebuilds an index that %s', (_, damage) => {
+  ])('rebuilds an index that %s', { tags: ['slow'] }, (_, damage) => {
     const { disk, log } = restartWithMessages(({ indexes }) => void damage(indexes.files));
     const ids = startReader(log, 0, 1_000);
     disk.run();
@@ -204,7 +206,7 @@ describe('DiskSegments', () => {
     ]);
   });
 
-  test('keeps unsaved entries in memory', () => {
+  test('keeps unsaved entries in memory', { tags: ['slow'] }, () => {
     const ann = new StorageHarness(new TestLogDisk(), { seed: 1 });
     for (let position = 0; position < COUNT; position++) ann.node.node.log.append(variedEntry(position));
     expectEntries(ann, COUNT);

@@ -133,7 +133,9 @@ test('a restarted member does not restore its links as peers', async () => {
   expect(second.query((core) => core.listPeers())).toEqual([]);
 });
 
-test('peers added with AddPeer stay configured after a restart, but peers passed at startup do not', async () => {
+test('peers added with AddPeer stay configured after a restart, but peers passed at startup do not', {
+  tags: ['slow'],
+}, async () => {
   const first = await start({ peers: ['127.0.0.1:4001'] });
   const { client } = await startTestServer(first);
   await client.addPeer({ address: '127.0.0.1:4002' });
@@ -157,7 +159,9 @@ test('a node rejects a data directory that belongs to a node with another name, 
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
 
-test('a node that starts from a copied data directory gets a new log ID (incarnation) and reuses no rumor ID that its peers have seen', async () => {
+test('a node that starts from a copied data directory gets a new log ID (incarnation) and reuses no rumor ID that its peers have seen', {
+  tags: ['slow'],
+}, async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -207,7 +211,9 @@ test('a node detects a backup that was copied over its data directory, reuses no
   expect(third.query(({ log }) => entryAt(log, 3))).toMatchObject({ origin: 'Ann', id: 6, text: 'six' });
 });
 
-test('a node detects that its disk was rolled back when a peer has newer messages that the node published', async () => {
+test('a node detects that its disk was rolled back when a peer has newer messages that the node published', {
+  tags: ['slow'],
+}, async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -266,7 +272,9 @@ test('a paused node still serves ListMessages and AwaitRumors', async () => {
   await client.awaitRumors({ versionVector: [{ origin: 'Ann', lastId: 1 }], timeout: { seconds: 1n } });
 });
 
-test('a node recovers messages lost to log damage from its neighbors, including its own messages', async () => {
+test('a node recovers messages lost to log damage from its neighbors, including its own messages', {
+  tags: ['slow'],
+}, async () => {
   const settings = { antiEntropy: 100, idRecoveryTimeout: 100 };
   const bob = await startBob({ settings });
   const ann = await start({ settings, peers: [bob.info.gossipAddress] });

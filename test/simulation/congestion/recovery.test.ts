@@ -13,7 +13,9 @@ import { LinkRules } from '../../support/link-rules.js';
 const TEXT = 'x'.repeat(1_000);
 const OWN_MESSAGES = 50;
 
-test('a restarted node recovers its IDs although its peer streams many other origins first', async () => {
+test('a restarted node recovers its IDs although its peer streams many other origins first', {
+  tags: ['slow'],
+}, async () => {
   const rules = new LinkRules(() => 5);
   const network = EmulatedEngine.open({
     seed: 1,

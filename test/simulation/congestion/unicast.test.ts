@@ -121,7 +121,7 @@ describe('bursts of private messages', () => {
     expectExactlyOnce(network, 3, 300, 10_000);
   });
 
-  test.each([1, 2])('a burst survives the restart of relay %i', (relay) => {
+  test.each([1, 2])('a burst survives the restart of relay %i', { tags: ['slow'] }, (relay) => {
     const network = new Network(LINE);
     network.throttleInto(3, 100_000);
     network.burst(0, 3, 300);

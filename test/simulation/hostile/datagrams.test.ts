@@ -120,7 +120,7 @@ interface State {
 }
 
 describe(`an endpoint that receives ${COUNT.toLocaleString('en')} malformed datagrams`, () => {
-  test("random bytes do not change a node's state unless they form a valid packet", () => {
+  test("random bytes do not change a node's state unless they form a valid packet", { tags: ['slow'] }, () => {
     const random = new Random(SEED);
     const target = new Target();
     for (let i = 0; i < COUNT; i++)

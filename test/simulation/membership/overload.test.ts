@@ -182,7 +182,7 @@ test('900 concurrent calls get all replicas despite packet loss', { tags: ['slow
   expect(waiting.size).toBe(0);
 });
 
-test("members batch the announcements of an origin's first burst", () => {
+test("members batch the announcements of an origin's first burst", { tags: ['slow'] }, () => {
   const cluster = new EmulatedCluster({ seed: 1, nodes: 5 });
   cluster.run(6_000);
   let announcements = 0;

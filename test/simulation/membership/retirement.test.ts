@@ -79,7 +79,7 @@ describe('a partition without a seed', () => {
   test.each([
     ['heals before', 700_000, 6],
     ['remains after', 60_000, 3],
-  ])('%s the lost addresses expire', (_, lostAddressExpiry, aliveCount) => {
+  ])('%s the lost addresses expire', { tags: ['slow'] }, (_, lostAddressExpiry, aliveCount) => {
     const cluster = openCluster(1, { lostAddressExpiry, memberExpiry: 10_000 });
     const heal = cluster.partition([4, 5, 6]);
     cluster.run(400_000);

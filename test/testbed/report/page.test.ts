@@ -330,7 +330,7 @@ test("the summary metrics match the report's coverage times, and a run that ends
   expect(computeCoverageCurve([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
 });
 
-test('a comparison has the outcome FAIL if any strategy fails', async () => {
+test('a comparison has the outcome FAIL if any strategy fails', { tags: ['slow'] }, async () => {
   const assertions: Scenario['assertions'] = [{ kind: 'noneLost' }];
   const strategies = [
     await runStrategy('tree', { assertions }),

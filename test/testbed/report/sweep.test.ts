@@ -176,7 +176,7 @@ test('the sweep page draws markers at the top of the chart if no run reaches the
   expect(new Set(heightsOf(Number.POSITIVE_INFINITY))).toEqual(new Set(heightsOf(100)));
 });
 
-test('the sweep page shows the pass rate only if some runs failed', () => {
+test('the sweep page shows the pass rate only if some runs failed', { tags: ['slow'] }, () => {
   const createRun = (outcome: 'PASS' | 'FAIL') =>
     pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
   expect(createRun('PASS')).not.toContain('Pass rate');

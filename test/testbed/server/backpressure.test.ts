@@ -98,7 +98,9 @@ test.each([
   });
 });
 
-test('a private message fails with RESOURCE_EXHAUSTED while too many earlier ones are unacknowledged', async () => {
+test('a private message fails with RESOURCE_EXHAUSTED while too many earlier ones are unacknowledged', {
+  tags: ['slow'],
+}, async () => {
   const { node, networks } = await start();
   const send = () => node('n1').sendMessage({ text: 'x'.repeat(8_000), destination: 'n2', timeout: toDuration(500) });
   await send();

@@ -87,7 +87,7 @@ describe.each<Options>([
   });
 });
 
-test('WatchRumors sends the marker of an added member after the history', async () => {
+test('WatchRumors sends the marker of an added member after the history', { tags: ['slow'] }, async () => {
   const { networks, node, advance } = await start({ join: ['n1'] });
   await node('n2').batchSendMessages({ texts: HISTORY });
   await networks.awaitConverged({});

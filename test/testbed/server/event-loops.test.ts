@@ -221,7 +221,7 @@ describe('RunEventLoop in virtual time', () => {
     expect(await next()).toBe('a');
   });
 
-  test('fails if a node has discarded an unread message', async () => {
+  test('fails if a node has discarded an unread message', { tags: ['slow'] }, async () => {
     const { networks, node, next } = await startLoop({ settings: { maxLogEntries: 16 } });
     for (let count = 0; count < 40; count++) {
       await node('n2').sendMessage({ text: 'a' });
@@ -279,7 +279,7 @@ describe('RunEventLoop in virtual time', () => {
     expect(await errorOf(ADVANCE)).toMatch(/task 1 is suspended/);
   });
 
-  test('rejects a stream that does not begin with open, and more than 64 loops', async () => {
+  test('rejects a stream that does not begin with open, and more than 64 loops', { tags: ['slow'] }, async () => {
     const server = await startLoop();
     await expect(openStream(server)({})).rejects.toThrow(/must set "open"/);
     for (let count = 1; count < 64; count++) await openStream(server)(OPEN);

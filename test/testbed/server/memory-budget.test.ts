@@ -134,7 +134,9 @@ describe('heap measurement', () => {
     expect([idle, small, growing].map(({ stopped }) => stopped.aborted)).toEqual([false, false, true]);
   });
 
-  test('interrupts a burst, reports why the network stopped, and keeps other networks', async () => {
+  test('interrupts a burst, reports why the network stopped, and keeps other networks', {
+    tags: ['slow'],
+  }, async () => {
     const { networks, heap, registry, budget } = startServer();
     await networks.createNetwork(networkRequest('ring', 3, { name: 'other' }));
     const file = 'nodes: 1\ntopology: line\nworkload: { burst: { messages: 20000, every: 1 s }, messages: 20000 }';

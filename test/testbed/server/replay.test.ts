@@ -313,7 +313,9 @@ test('GetReplay reports that the replay omits the external program of a node tha
   expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
 });
 
-test('a real-time network has no replay or digest, and an emulated network has no digest by default', async () => {
+test('a real-time network has no replay or digest, and an emulated network has no digest by default', {
+  tags: ['slow'],
+}, async () => {
   const { networks } = await startTestNetwork('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, digest: true });
   expect(await callError(networks.getReplay({}))).toMatchObject({ reason: 'UNSUPPORTED' });
   expect((await networks.getReport({})).digest).toBe('');

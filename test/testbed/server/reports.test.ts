@@ -211,7 +211,7 @@ async function startObserved() {
 
 const EMULATED = { engine: 'emulated' };
 
-test('server metrics aggregate all networks, including deleted ones', async () => {
+test('server metrics aggregate all networks, including deleted ones', { tags: ['slow'] }, async () => {
   const { networks, node, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 5, { name: 'first' }));
   await node('n1').sendMessage({ text: 'hello' });

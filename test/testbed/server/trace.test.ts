@@ -90,18 +90,22 @@ async function startApplications(options: NetworkOptions = {}) {
 }
 
 describe('the outputs of handlers', () => {
-  test.each(['emulated', 'local'] as const)('deliver a best-effort message on the %s engine', async (engine) => {
-    const { send, run, lines } = await startApplications({ engine });
-    await send({ outputs: [log('before'), bestEffort('ping'), log('after')] });
-    await expect
-      .poll(() => run(50).then(() => lines(/ping|INFO/)), { timeout: 20_000 })
-      .toEqual([
-        'n1 log - INFO before',
-        'n1 send #1 best-effort to n2: ping',
-        'n1 log - INFO after',
-        expect.stringMatching(/^n2 deliver #1 from n1 after [\d.]+ ms: ping$/),
-      ]);
-  });
+  test.each(['emulated', 'local'] as const)(
+    'deliver a best-effort message on the %s engine',
+    { tags: ['slow'] },
+    async (engine) => {
+      const { send, run, lines } = await startApplications({ engine });
+      await send({ outputs: [log('before'), bestEffort('ping'), log('after')] });
+      await expect
+        .poll(() => run(50).then(() => lines(/ping|INFO/)), { timeout: 20_000 })
+        .toEqual([
+          'n1 log - INFO before',
+          'n1 send #1 best-effort to n2: ping',
+          'n1 log - INFO after',
+          expect.stringMatching(/^n2 deliver #1 from n1 after [\d.]+ ms: ping$/),
+        ]);
+    },
+  );
 
   test('follow the event that caused them, and precede the later events and the action', async () => {
     const { send, lines } = await startApplications();

@@ -121,7 +121,7 @@ test('the introductory lesson advances as rumors spread and a link is cut and he
   expect(driver.runner.isFinished).toBe(true);
 });
 
-test('the lesson on random spreading reports that the rumor missed some nodes', async () => {
+test('the lesson on random spreading reports that the rumor missed some nodes', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(LESSONS[0] as Lesson);
   await driver.answer('All 20');
   driver.model.isWatched = false; // Simulate a hidden tab.
@@ -142,7 +142,7 @@ test('the partition lesson ends when the rumor crosses the healed partition', { 
   await driver.advanceUntil('Your answer: No. The rumor reached every node');
 });
 
-test('the recovery lesson ends when the restarted node gets its message back', async () => {
+test('the recovery lesson ends when the restarted node gets its message back', { tags: ['slow'] }, async () => {
   const driver = await LessonDriver.start(LESSONS[2] as Lesson);
   await driver.advanceUntil('What will she recover after she restarts?');
   await driver.answer('Nothing');

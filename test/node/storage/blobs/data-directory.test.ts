@@ -84,7 +84,7 @@ describe('BlockStore in a data directory', () => {
     expect(readdirSync(directory).sort()).toEqual(['chunks', 'chunks.index']);
   });
 
-  test('BlockStore keeps blocks that were added shortly before the node was killed', async () => {
+  test('BlockStore keeps blocks that were added shortly before the node was killed', { tags: ['slow'] }, async () => {
     const testBlocks = blocks(10);
     const store = await open();
     await fill(store, testBlocks);

@@ -89,7 +89,9 @@ describe('BlockStore', () => {
     expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
   });
 
-  test('BlockStore allocates a bounded number of memory pages while reading a large file', async () => {
+  test('BlockStore allocates a bounded number of memory pages while reading a large file', {
+    tags: ['slow'],
+  }, async () => {
     const alloc = vi.spyOn(Buffer, 'alloc');
     const hashes = await putBlocks();
     for (let block = 0; block < hashes.length; block += 150)

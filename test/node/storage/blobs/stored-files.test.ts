@@ -78,7 +78,7 @@ test('DeleteFile frees only the chunks that no other file uses, and the deletion
   expect(chunksSize()).toBe(0);
 });
 
-test('deleting a file does not disturb an upload or a reader of the same chunks', async () => {
+test('deleting a file does not disturb an upload or a reader of the same chunks', { tags: ['slow'] }, async () => {
   const [bytes, rest] = [randomBytes(2 * MiB), randomBytes(MiB)];
   const node = await start();
   const read = await share(node, 'read', rest);

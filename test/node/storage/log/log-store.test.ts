@@ -68,7 +68,9 @@ describe('LogStore', () => {
     ]);
   });
 
-  test('LogStore reports a message as saved only after its sync, and shares syncs among 64 concurrent writers', () => {
+  test('LogStore reports a message as saved only after its sync, and shares syncs among 64 concurrent writers', {
+    tags: ['slow'],
+  }, () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     let [saved, syncsRead, onDisk] = [0, -1, new Set<string>()];

@@ -67,7 +67,9 @@ describe('log segments', () => {
     expect(retained).toBeLessThanOrEqual((1.2 * 80_000) / 500);
   });
 
-  test('the log syncs a segment before committing the next segment, even in the sync mode "interval"', () => {
+  test('the log syncs a segment before committing the next segment, even in the sync mode "interval"', {
+    tags: ['slow'],
+  }, () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval', retention: { bytes: 100_000 } });
     for (const id of range(1, 60)) {

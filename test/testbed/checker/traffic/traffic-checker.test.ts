@@ -179,7 +179,9 @@ test('TrafficChecker accepts a private message whether or not the original sende
   expect([hopLimit, hopLimit - 1, hopLimit - 2].map(violationsFor)).toEqual([[], [], ['M2']]);
 });
 
-test('the report of a protocol violation by an in-process node includes the output lines that the node would have printed', async () => {
+test('the report of a protocol violation by an in-process node includes the output lines that the node would have printed', {
+  tags: ['slow'],
+}, async () => {
   const scenario = parseNetworkFile(
     'nodes: 2\ntopology: line\nengine: local\nstrategy: mongering\nsettings: { antiEntropy: 50 ms, ackTimeout: 1 s }\n',
     'file',

@@ -61,7 +61,7 @@ test('LinkTable gives a new node no neighbors until a link is added', () => {
   expect(new Set([...linkTable.of(1)])).toEqual(new Set([0, 2, 3]));
 });
 
-test('LinkTable updates a complete graph of a million nodes without storing every link', () => {
+test('LinkTable updates a complete graph of a million nodes without storing every link', { tags: ['slow'] }, () => {
   const linkTable = new LinkTable(makeLinks('complete', 1_000_000, new Random(1)));
   linkTable.remove(5, 999_999);
   linkTable.remove(5, 7);

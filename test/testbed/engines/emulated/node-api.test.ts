@@ -14,7 +14,7 @@ const clientOf = async (network: EmulatedEngine, node: number) => (await startTe
 const seconds = (count: number) => toDuration(count * 1_000);
 const all = { versionVector: [{ origin: 'n0', lastId: 1 }] };
 
-test('AwaitRumors times out after exactly the requested virtual time', async () => {
+test('AwaitRumors times out after exactly the requested virtual time', { tags: ['slow'] }, async () => {
   const network = await open();
   const client = await clientOf(network, 2);
   const { code, reason } = await callError(client.awaitRumors({ ...all, timeout: seconds(3_600) }));

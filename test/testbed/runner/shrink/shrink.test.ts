@@ -96,7 +96,7 @@ assert: noneLost`);
     ['assert: { residue: { atLeast: 50% } }', 'would fail for a network of any size'],
     ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would fail for a network of any size'],
     ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'no messages were published'],
-  ])('shrink explains why a failure cannot be usefully reduced: %s', async (text, reason) => {
+  ])('shrink explains why a failure cannot be usefully reduced: %s', { tags: ['slow'] }, async (text, reason) => {
     await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));
   });
 
@@ -257,7 +257,9 @@ assert: { delivered: { to: n3, by: 20 s } }
 `;
 
 describe('findFailurePoint', () => {
-  test('findFailurePoint identifies the action that removes the only replica of a message', async () => {
+  test('findFailurePoint identifies the action that removes the only replica of a message', {
+    tags: ['slow'],
+  }, async () => {
     const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:

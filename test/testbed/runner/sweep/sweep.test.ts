@@ -45,7 +45,9 @@ test('adding runs to a sweep does not renumber the existing runs', () => {
   expect(many?.slice(0, few?.length)).toEqual(few);
 });
 
-test('shardForRunNumber splits a sweep into shards of equal size that each contain a mix of parameter combinations', () => {
+test('shardForRunNumber splits a sweep into shards of equal size that each contain a mix of parameter combinations', {
+  tags: ['slow'],
+}, () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (shards, combinations) => {
       const runs = Array.from({ length: combinations * shards * 12 }, (_, number) => number);
@@ -131,7 +133,7 @@ function record(directory: SweepDirectory, shard: number, shards: number, number
   recorder.save();
 }
 
-test('runs.csv does not depend on sharding, execution order or interruptions', () => {
+test('runs.csv does not depend on sharding, execution order or interruptions', { tags: ['slow'] }, () => {
   const numbers = listPlannedRuns(SWEEP).map(({ number }) => number);
   const tableOf = (visits: readonly (readonly [shard: number, shards: number, runs: number])[]): string => {
     const directory = SweepDirectory.openOrCreate(mkdtempSync(join(all, 'visits-')), SWEEP);

@@ -99,6 +99,7 @@ describe('churn durations', () => {
 describe('planChurn with a random model', () => {
   test.each([SESSIONS, CRASHES, JOINS])(
     'the $kind churn model is deterministic for a given seed, differs between seeds, and produces a valid timeline',
+    { tags: ['slow'] },
     (spec) => {
       expect(make(spec)).toEqual(make(spec));
       expect(make(spec, 2)).not.toEqual(make(spec));
@@ -161,7 +162,7 @@ describe('planChurn with a random model', () => {
       { uptime: { distribution: 'constant', ms: 1 }, downtime: { distribution: 'constant', ms: 1 } },
       /more than 1000000 events; reduce its rate or duration/,
     ],
-  ])('planChurn rejects %j with a helpful message', (change, message) => {
+  ])('planChurn rejects %j with a helpful message', { tags: ['slow'] }, (change, message) => {
     expect(() => make({ ...SESSIONS, ...change } as Churn)).toThrow(message);
   });
 

@@ -91,7 +91,9 @@ describe('planMobility', () => {
     expect(entries.length).toBeGreaterThan(100);
   });
 
-  test('planMobility is deterministic for a seed, differs between seeds, and produces a valid timeline', () => {
+  test('planMobility is deterministic for a seed, differs between seeds, and produces a valid timeline', {
+    tags: ['slow'],
+  }, () => {
     const planForSeed = (seed: number) => move({ until: 20_000 }, seed);
     expect(planForSeed(1)).toEqual(planForSeed(1));
     expect(planForSeed(2).links).not.toEqual(planForSeed(1).links);

@@ -279,7 +279,9 @@ describe('measureGraph', () => {
     },
   );
 
-  test('the distance metrics match a separate search from each node, even in disconnected graphs', () => {
+  test('the distance metrics match a separate search from each node, even in disconnected graphs', {
+    tags: ['slow'],
+  }, () => {
     const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
