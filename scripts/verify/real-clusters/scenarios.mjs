@@ -71,11 +71,14 @@ const SCENARIOS = {
     };
   },
 
-  /** Publishes 24 MB in messages of 8 kB across a link of 100 Mbit/s. */
+  /**
+   * Publishes 24 MB in messages of 8 kB across a link of 25 Mbit/s. The link must be the bottleneck, and two slow cores
+   * carry only about 70 Mbit/s from the client to the second node.
+   */
   async burst(system) {
     useDefaultSocketBuffers();
     const [publisher, receiver] = await startCluster(system, LOOPBACK_HOSTS.slice(0, 2));
-    const transfer = { count: 3_000, messageBytes: 8_000, megabitsPerSecond: 100 };
+    const transfer = { count: 3_000, messageBytes: 8_000, megabitsPerSecond: 25 };
     return measureTransfer(
       transfer,
       () => receiver,
