@@ -75,8 +75,8 @@ function parseVitest(json) {
       .map(({ ancestorTitles, title, status, meta }, index) => ({
         // Names are not unique, and some contain a temporary path that differs between steps.
         id: `${path}#${index}`,
-        name: [path, ...ancestorTitles, title].join(' > '),
         // A test is still pending if its worker has crashed.
+        name: [path, ...ancestorTitles, title].join(' > ') + (status === 'pending' ? ' (its worker exited)' : ''),
         status: status === 'pending' ? 'failed' : status,
         reason: meta.skipReason ?? 'No reason is given.',
       }));

@@ -36,7 +36,11 @@ describe('the test summary', () => {
       {
         'test-empty.passed': '',
         'format.passed': '',
-        'test-unit.json': vitestReport('failed', { title: 'adds', status: 'failed' }),
+        'test-unit.json': vitestReport(
+          'failed',
+          { title: 'adds', status: 'failed' },
+          { title: 'waits', status: 'pending' },
+        ),
         'test-broken.json': vitestReport('failed'),
         'test-crashed.xml': junitReport({ first: '' }),
         'test-python.xml': junitReport({ asserts: '<failure/>', raises: '<error/>' }),
@@ -48,12 +52,13 @@ describe('the test summary', () => {
         'make test-empty, which ran no tests',
         'make types',
         'a.test.ts > adds',
+        'a.test.ts > waits (its worker exited)',
         'a.test.ts',
         'make test-crashed',
         'a > asserts',
         'a > raises',
       ],
-      totals: '2 passed, 7 failed',
+      totals: '2 passed, 8 failed',
     });
   });
 
