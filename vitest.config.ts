@@ -89,6 +89,9 @@ export default defineConfig({
           globalSetup: ['test/support/build.ts'],
           // Concurrent tests spend most of their time waiting for protocol timeouts.
           maxConcurrency: 10,
+          // These files leave threads, child processes and connections behind. Workers that had run dozens of them
+          // occasionally exited during an unrelated test.
+          isolate: true,
           sequence: { groupOrder: 2 },
         },
       },
