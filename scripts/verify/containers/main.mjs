@@ -88,7 +88,10 @@ const CHECKS = {
     await awaitHealth(ALICE);
     assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 1 from alice/);
     await reader.until('after the loss');
-    assert.deepEqual([...reader.texts], ['hello', 'before the backup', 'after the backup', 'after the loss']);
+    assert.deepEqual(
+      [...reader.texts],
+      ['hello', 'before the backup', 'after the backup', 'MESSAGE_KIND_RESET', 'after the loss'],
+    );
   },
   'nodes exit cleanly within a second of SIGTERM': async () => {
     await podman('stop', '--time=1', BOB.container, CAROL.container); // podman sends SIGKILL after one second.
@@ -141,7 +144,10 @@ function watchMessages(node) {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   const texts = new Set(); // Use a set to ignore duplicates, because some messages are delivered again after a restore.
-  createInterface({ input: reader.stdout }).on('line', (line) => texts.add(JSON.parse(line).text));
+  createInterface({ input: reader.stdout }).on('line', (line) => {
+    const { text, kind } = JSON.parse(line);
+    texts.add(text ?? kind);
+  });
   const until = async (text) => {
     for (let tries = 60; tries > 0 && !texts.has(text); tries--) await sleep(500);
     reader.kill();
