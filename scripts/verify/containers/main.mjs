@@ -101,7 +101,9 @@ const CHECKS = {
     const pid = await inspect(ALICE, '{{.State.Pid}}');
     process.kill(Number(pid), 'SIGKILL');
     while ([pid, '0'].includes(await inspect(ALICE, '{{.State.Pid}}'))) await sleep(100);
-    await awaitHealth(ALICE);
+    // A member that is one of several seeds serves calls while it is alone, but does not become ready.
+    await awaitSuccess(ALICE, ['exec', ALICE.container, 'peerster', 'status'], 'serve calls');
+    assert.equal((await fetch(`${ALICE.metrics}/readyz`)).status, 503);
     assert.match(await peerster(ALICE, 'messages'), /hello/);
     assert.match(await peerster(ALICE, 'send', 'again'), /rumor 1 from alice/);
   },
@@ -159,10 +161,15 @@ function watchMessages(node) {
  * Runs the container's health check repeatedly until it passes. Podman normally schedules health checks with systemd
  * timers, but systemd is not available on every machine.
  */
-async function awaitHealth({ container }) {
+function awaitHealth(node) {
+  return awaitSuccess(node, ['healthcheck', 'run', node.container], 'become healthy');
+}
+
+/** Runs podman with the arguments `argv` until it succeeds. `goal` describes the success in the error message. */
+async function awaitSuccess({ container }, argv, goal) {
   for (let tries = 60; tries > 0; tries--) {
-    if ((await run('podman', ['healthcheck', 'run', container])).status === 0) return;
+    if ((await run('podman', argv)).status === 0) return;
     await sleep(500);
   }
-  throw new Error(`${container} did not become healthy within 30 s`);
+  throw new Error(`${container} did not ${goal} within 30 s`);
 }
