@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the main tests of the clients on the oldest Go and Python versions that go.mod and pyproject.toml allow.
+# Runs the CI tests of the clients on the oldest Go and Python versions that go.mod and pyproject.toml allow.
 # Requires the built program and the virtual environment that `make venv` creates.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -10,7 +10,7 @@ venv=.cache/python-oldest
 echo "Testing clients/python with Python $version"
 .cache/python/bin/uv venv --quiet --clear --python "$version" $venv
 .cache/python/bin/uv pip install --quiet --python $venv --editable './clients/python[test]'
-$venv/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup -m 'not slow and not extended' || status=1
+$venv/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup -m 'not extended' || status=1
 
 for module in clients/go clients/go/gossipnode; do
   version=$(sed -n 's/^go \(1\.[0-9]*\).*/\1.0/p' $module/go.mod)
