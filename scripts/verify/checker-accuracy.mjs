@@ -97,7 +97,7 @@ async function findFalsePositives(variant, run) {
   const programs = ['--directory', NODE, '--build', 'true', '--client', './client -UIPort={ui} -msg={text}'];
   const node = ['--node', `./Peerster ${flag} -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}`];
   const file = `${root}examples/networks/grade.yaml`;
-  const { runs } = await runPeerster(`${variant}-${run}-network`, [
+  const report = await runPeerster(`${variant}-${run}-network`, [
     'network',
     'run',
     file,
@@ -107,7 +107,8 @@ async function findFalsePositives(variant, run) {
     ...programs,
     ...node,
   ]);
-  const [{ result }] = runs;
+  // A network that fails to start has no runs.
+  const result = report.runs[0]?.result ?? report;
   return result.outcome === 'FAIL' ? [...failures, ...result.reasons] : failures;
 }
 
