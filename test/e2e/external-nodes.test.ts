@@ -297,6 +297,12 @@ describe('external program lifecycle and failures', () => {
     await network.close();
   });
 
+  test('a node restarts if it reports a port conflict that has ended since', async () => {
+    const conflict = 'test -e freed || { touch freed; echo bind: address already in use; exit 1; }';
+    expect(await startupErrorOf(shellProgram(`${conflict}; echo second start; exit 3`))).toContain('second start');
+    expect(await startupErrorOf(shellProgram('echo EADDRINUSE; exit 1'))).toContain('EADDRINUSE');
+  });
+
   test('the error for a program that exits immediately includes its last output lines', async () => {
     expect(await startupErrorOf(shellProgram('echo I am $2; echo no thanks >&2; exit 3'))).toMatch(
       /^n0 exited before it was ready: exit status 3; last output:\n {2}(I am n0\n {2}no thanks|no thanks\n {2}I am n0)$/,

@@ -22,7 +22,7 @@ import {
   parseNodeCommand,
 } from '../scenario/external/commands.js';
 import { courseOfProgram, type ExternalProgram } from '../scenario/external/external-program.js';
-import { programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
+import { PORT_IN_USE, programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
 import {
   arePortsFree,
   ExternalPrograms,
@@ -64,7 +64,9 @@ async function launchExternalNode(
     try {
       return await launchOnce(init, program, programs, ports);
     } catch (error) {
-      if (start === MAX_START_ATTEMPTS || (await arePortsFree(ports))) throw error;
+      // The other program may already have released the port. A false report gains a node only further attempts.
+      const hasConflict = PORT_IN_USE.test(String(error)) || !(await arePortsFree(ports));
+      if (start === MAX_START_ATTEMPTS || !hasConflict) throw error;
     }
   }
 }

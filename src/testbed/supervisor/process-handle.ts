@@ -170,6 +170,8 @@ export class Semaphore {
 /** Maximum number of attempts to run a client program whose port is in use. */
 const MAX_CLIENT_ATTEMPTS = 5;
 const PORT_RETRY_DELAY_MS = 500;
+/** Matches the output of a program that could not bind its port. */
+export const PORT_IN_USE = /address already in use|EADDRINUSE/i;
 
 /**
  * Starts child processes that cannot outlive this process. A separate supervisor process spawns the children, and kills
@@ -225,8 +227,7 @@ export class SupervisorClient {
     return this.clientLock.run(async () => {
       for (let attempt = 1; ; attempt++) {
         const exit = await this.launch(options).exitWithin(timeout);
-        const isPortTaken =
-          exit.status !== 0 && exit.lines.some(({ text }) => /address already in use|EADDRINUSE/i.test(text));
+        const isPortTaken = exit.status !== 0 && exit.lines.some(({ text }) => PORT_IN_USE.test(text));
         if (!isPortTaken || attempt === MAX_CLIENT_ATTEMPTS) return exit;
         await sleep(PORT_RETRY_DELAY_MS);
       }
