@@ -95,8 +95,9 @@ export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
     if (!isUnicast(packet)) return;
     const { name, settings, history } = this.state.node(from);
     const received = this.records.find(from)?.get(packetKeyOf(packet));
-    // If a routing loop returns a packet to its source, the source forwards the packet like any other node.
-    if (nodeNameOf(packet.origin) === name && received === undefined)
+    // If a routing loop returns a packet to its source, the source forwards the packet like any other node. The
+    // source may also retransmit the packet, which resets the hop limit.
+    if (nodeNameOf(packet.origin) === name && (received === undefined || packet.hopLimit >= settings.hopLimit - 1))
       return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
     if (received === undefined || history.isIncomplete) return;
     const evidence = [...received, seen];

@@ -179,6 +179,18 @@ test('TrafficChecker accepts a private message whether or not the original sende
   expect([hopLimit, hopLimit - 1, hopLimit - 2].map(violationsFor)).toEqual([[], [], ['M2']]);
 });
 
+test('TrafficChecker lets a node send its own packet again after a routing loop has returned the first copy', () => {
+  const { hopLimit } = settings({});
+  const violationsFor = (sent: number) => {
+    const harness = new CheckerHarness();
+    harness.sends(privateMessage('n0', 0, 'psst', 'n2', hopLimit - 1), NEIGHBOR, 0);
+    harness.receives(privateMessage('n0', 0, 'psst', 'n2', hopLimit - 2), NEIGHBOR, 1);
+    harness.sends(privateMessage('n0', 0, 'psst', 'n2', sent), NEIGHBOR, 2);
+    return harness.violated;
+  };
+  expect([hopLimit - 1, hopLimit - 2, hopLimit - 3].map(violationsFor)).toEqual([[], ['M2'], []]);
+});
+
 test('the report of a protocol violation by an in-process node includes the output lines that the node would have printed', {
   tags: ['slow'],
 }, async () => {
