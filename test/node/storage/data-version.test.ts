@@ -1,10 +1,21 @@
 // Tests the format version of data directories and backups (N11 in docs/reference/protocol.md).
 
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { logCommand } from '../../../src/cli/node/log.js';
+import { checkDataVersion } from '../../../src/node/storage/data-version.js';
 import { openLogDirectory } from '../../../src/node/storage/log/directory-disk.js';
 import { FakeIo } from '../../cli/fake-io.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -100,5 +111,28 @@ describe('data format version', () => {
     await runNode(data);
     setHeader('peerster log 03')(data);
     await expect(runNode(data)).resolves.toBeUndefined();
+  });
+
+  test('a first start removes the partial version file of a node that was killed', async () => {
+    const data = join(root, 'interrupted');
+    const partial = '.peerster-00000000-1-version';
+    mkdirSync(data);
+    writeFileSync(join(data, partial), '2');
+    utimesSync(join(data, partial), 0, 0);
+    await runNode(data);
+    expect(readdirSync(data)).not.toContain(partial);
+  });
+
+  test('the error for an unreadable version file names the user that needs access', () => {
+    // File modes have no effect if the tests run as root.
+    const read = vi.spyOn(fs, 'readFileSync').mockImplementationOnce(() => {
+      throw Object.assign(new Error('permission denied'), { code: 'EACCES' });
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      read.mockRestore();
+      syncBuiltinESMExports();
+    });
+    expect(() => checkDataVersion(root)).toThrow(`permission denied; the node runs as user ${process.getuid?.()}`);
   });
 });
