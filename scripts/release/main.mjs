@@ -26,11 +26,9 @@ else {
 async function release() {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory);
-  const [npm, wheel] = await Promise.all([
-    packNpm(directory),
-    packPython(directory, resolve('.cache/python/bin')),
-    packGo(modules, version),
-  ]);
+  // The Python build replaces dist/ if a source file is newer, so it must finish before npm reads that directory.
+  const wheel = await packPython(directory, resolve('.cache/python/bin'));
+  const [npm] = await Promise.all([packNpm(directory), packGo(modules, version)]);
   console.log(`Wrote the packages for version ${version} to release/.`);
   const tests = [testCommand(npm.path), testNpmPackage(npm.path), testWheel(wheel), testGoRelease(modules, version)];
   await Promise.all(tests);
