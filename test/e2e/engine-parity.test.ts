@@ -21,6 +21,11 @@ const ANTI_ENTROPY_MS = 50;
 const SETTLE_SECONDS = 3n;
 /** Maximum time for a network on real sockets to reach the state of the emulated network, in milliseconds. */
 const SETTLE_TIMEOUT_MS = 15_000;
+/**
+ * Number of consecutive snapshots that must show the expected state. Every node takes part in a snapshot, so this wait
+ * grows with the load on the machine.
+ */
+const STABLE_SNAPSHOTS = 4;
 
 const server = connectToRegistry(new NetworkRegistry(undefined, ['emulated', 'local', 'processes']));
 afterAll(() => server.close());
@@ -93,15 +98,18 @@ async function replay(network: NetworkUnderTest, steps: readonly Step[], hint: s
 }
 
 /**
- * Returns the network's state once it equals `expected` or the timeout has passed. Waits before the first comparison,
- * so that a packet that should have been dropped has time to show its effect.
+ * Returns the network's state once it has equaled `expected` in several consecutive snapshots, or once the timeout has
+ * passed. A packet that should have been dropped then has time to show its effect. The nodes also have time to finish
+ * the exchanges that a snapshot does not show, such as acknowledgments and address validation. Otherwise, a fault in
+ * the next call could interrupt such an exchange, which never happens in the recorded run.
  */
 async function settle(network: NetworkUnderTest, expected: Snapshot): Promise<Snapshot> {
   const deadline = performance.now() + SETTLE_TIMEOUT_MS;
-  for (;;) {
-    await sleep(2 * ANTI_ENTROPY_MS);
+  for (let matches = 0; ; ) {
+    await sleep(ANTI_ENTROPY_MS);
     const state = await network.snapshot();
-    if (isDeepStrictEqual(state, expected) || performance.now() > deadline) return state;
+    matches = isDeepStrictEqual(state, expected) ? matches + 1 : 0;
+    if (matches === STABLE_SNAPSHOTS || performance.now() > deadline) return state;
   }
 }
 
