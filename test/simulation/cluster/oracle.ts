@@ -463,6 +463,7 @@ export class Oracle {
     const retained = new Set(survivors.flatMap((node) => this.listRetained(node).map(({ message }) => message)));
     const isOwed = (message: Message): boolean =>
       !this.idReuse.isReused(message) &&
+      !this.isAwaitingReuse(message) &&
       (retained.has(message) || current.has(message.epoch) || !this.mayExpire(message, healedAt));
     for (const { message } of survivors.flatMap((node) => this.logOf(node).entries))
       if (message !== undefined && message.id > (newest.get(message.epoch)?.id ?? 0) && isOwed(message))
@@ -472,6 +473,25 @@ export class Oracle {
         .filter((node) => !hasPassed(this.logOf(node), message) && !this.isHiddenFrom(node, message))
         .map((node) => `n${node} has neither a copy of nor a gap for ${describe(message)}`),
     );
+  }
+
+  /**
+   * Returns whether a message's origin is going to reuse the message's ID. If the origin reuses an ID at least once per
+   * `historyTimeout`, its neighbors never skip to the later IDs that more distant nodes have. The origin therefore
+   * never learns of those IDs.
+   */
+  private isAwaitingReuse(message: Message): boolean {
+    const { network } = this;
+    const { active } = this.reachability;
+    const origin = network.find(message.origin) as number;
+    if (!this.idReuse.mayRepublish(message.origin) || !active.includes(origin)) return false;
+    const { routeRumorInterval, historyTimeout } = network.node(origin).settings;
+    if (routeRumorInterval === 0 || routeRumorInterval > historyTimeout) return false;
+    const nearby = active.filter((node) => node === origin || network.areLinked(node, origin));
+    const nextId = Math.max(...nearby.map((node) => network.node(node).nextId(message.origin)));
+    // If a node still has the next rumor, ordinary repair must bring the later IDs to the origin.
+    const isNext = ({ message: { origin: name, id } }: Copy): boolean => name === message.origin && id === nextId;
+    return nextId <= message.id && !active.some((node) => this.listRetained(node).some(isNext));
   }
 
   /** A node with `joinHistory` does not look for a silent origin that all of its neighbors have removed (T18). */
