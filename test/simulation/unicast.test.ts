@@ -16,7 +16,7 @@ describe('routing, private messages and searches under packet loss, duplication,
       messages.sent += outcome.messages.sent;
       messages.arrived += outcome.messages.arrived;
     }
-    // Private messages are not retransmitted, so some are lost. The test is meaningful only if some arrive.
+    // Some private messages are lost despite retransmission. The test is meaningful only if some arrive.
     expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 2 ? messages.sent / 10 : 0);
   });
 

@@ -16,6 +16,8 @@ interface PrivateMessage {
   readonly to: number;
   /** The instances of the destination that have delivered the message. A restart without state creates an instance. */
   readonly recipients: Set<Node>;
+  /** Whether a node has forwarded the message without its ID, as it does if the next hop may be a course node. */
+  hasLostId: boolean;
 }
 
 interface TrackedSearch {
@@ -41,6 +43,11 @@ export class UnicastChecker implements NetworkObserver {
    * Whether a routing loop counts as a failure. Nodes that lost their state can cause loops until newer rumors arrive.
    */
   forbidsLoops = true;
+  /**
+   * Whether a message may arrive twice if it has lost its ID. A node that lost its state treats its neighbors as course
+   * nodes until they announce their capabilities again.
+   */
+  allowsLostIds = false;
   /** Number of packets dropped because the hop limit was reached or no route existed. */
   dropped = 0;
   private simulator: Simulator | undefined;
@@ -68,6 +75,8 @@ export class UnicastChecker implements NetworkObserver {
     if (datagram instanceof Uint8Array) return;
     if ('hopLimit' in datagram && !(datagram.hopLimit >= 0 && datagram.hopLimit < DEFAULT_SETTINGS.hopLimit))
       this.failures.push(`a packet was sent with invalid hop limit ${datagram.hopLimit}`);
+    const message = datagram.kind === 'private' && datagram.id === 0 ? this.messages.get(datagram.text) : undefined;
+    if (message !== undefined) message.hasLostId = true;
     if (datagram.kind !== 'searchRequest') return;
     const tracked = this.searches.get(datagram.keywords[0] as string);
     if (tracked !== undefined) tracked.requests++;
@@ -76,7 +85,7 @@ export class UnicastChecker implements NetworkObserver {
   /** Sends a private message. Returns false if the sender has no route to the destination. */
   send(from: number, to: number): boolean {
     const text = `letter ${this.messages.size} from ${from} to ${to}`;
-    this.messages.set(text, { to, recipients: new Set() });
+    this.messages.set(text, { to, recipients: new Set(), hasLostId: false });
     try {
       this.current.act(from, ({ services }) => services.sendPrivate(text, this.nameOf(to)));
       return true;
@@ -161,7 +170,8 @@ export class UnicastChecker implements NetworkObserver {
     if (message === undefined || message.to !== node)
       return void this.failures.push(`${text} was misdelivered to ${node}`);
     const recipient = this.current.node(node);
-    if (message.recipients.has(recipient)) this.failures.push(`${text} arrived twice`);
+    const mayRepeat = this.allowsLostIds && message.hasLostId;
+    if (message.recipients.has(recipient) && !mayRepeat) this.failures.push(`${text} arrived twice`);
     message.recipients.add(recipient);
     if (hopLimit < 0 || hopLimit > 9) this.failures.push(`${text} arrived with hop limit ${hopLimit}`);
   }

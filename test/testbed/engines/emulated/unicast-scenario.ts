@@ -67,6 +67,7 @@ export function runUnicastScenario(
   });
   checker.watch(simulator);
   checker.forbidsLoops = !plan.losesMemory;
+  checker.allowsLostIds = plan.losesMemory;
   waitForRoutes(simulator, checker);
   conditions.isFaultFree = false;
   const heals = [
