@@ -5,6 +5,7 @@
 // - `e2e`: the other tests that start the built program.
 // - `tutorials`: tests that follow the README and the tutorials, including their installation steps.
 // - `web`: tests that open the web UI in a browser.
+import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
 import { createMutantPlugin } from './test/mutants/apply.mjs';
 
@@ -30,6 +31,12 @@ const SHORT_TIMEOUTS = {
   setupFiles: ['test/support/watchdog.ts'],
 };
 
+/** The value of `--testTimeout`. A tag's timeout would otherwise override the flag and end the runs of `make verify`. */
+const { testTimeout: requestedTimeout } = parseArgs({
+  options: { testTimeout: { type: 'string' } },
+  strict: false,
+}).values;
+
 export default defineConfig({
   plugins: mutant === undefined ? [] : [createMutantPlugin(mutant)],
   test: {
@@ -50,12 +57,12 @@ export default defineConfig({
       {
         name: 'slow',
         description: 'An in-process test that takes 300 ms or more. `make test-all` runs it.',
-        timeout: 300_000,
+        timeout: Number(requestedTimeout ?? 300_000),
       },
       {
         name: 'extended',
         description: 'A costly variant. `make verify CHECK=extended` runs it.',
-        timeout: 900_000,
+        timeout: Number(requestedTimeout ?? 900_000),
         priority: 1,
       },
     ],

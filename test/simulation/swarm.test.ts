@@ -33,8 +33,6 @@ function formatCounterexample(seed: number, { features, report }: SwarmResult, h
 describe('a network with a random subset of all features and faults', () => {
   test('keeps its delivery guarantees, reports no healthy member as failed, and converges', {
     tags: ['slow'],
-    // The tag's timeout would override the command line and end a run of many seeds.
-    timeout: Math.max(300_000, 10_000 * SEEDS.length),
   }, async () => {
     const counterexamples: string[] = [];
     const exercised = new Set<string>();
