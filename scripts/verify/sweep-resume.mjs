@@ -1,9 +1,8 @@
 // Checks that an interrupted sweep can be resumed. Runs a sweep of bursts.yaml twice: once without interruption, and
 // once in shards that are killed at random times and then completed. Fails unless the two runs.csv files are identical.
-// Takes minutes.
 //
 //   node scripts/verify/sweep-resume.mjs [--runs 10000] [--shards 20]
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { FIRST_SEED, requirePositiveInteger } from '../lib/arguments.mjs';
-import { run, runOrThrow } from '../lib/run.mjs';
+import { run } from '../lib/run.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { values } = parseArgs({
@@ -32,12 +31,19 @@ const SWEEP = [
 const directory = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
 try {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
-  const seconds = await runWholeSweep(whole);
+  console.log('starting the uninterrupted sweep');
+  const seconds = runWholeSweep(whole);
   console.log(`uninterrupted: ${values.runs} runs in ${seconds.toFixed(0)} s`);
-  for (let shard = 1; shard <= shards; shard++) await runAndKillShard(killed, shard, (1.5 * seconds) / shards);
+  for (let shard = 1; shard <= shards; shard++) {
+    console.log(`[${shard}/${shards}] starting a shard that may be killed`);
+    await runAndKillShard(killed, shard, (1.5 * seconds) / shards);
+  }
   const commands = await missingShards(killed);
   console.log(`${commands.length} of ${shards} shards were killed before they finished`);
-  for (const command of commands) await peerster(command.split(' ').slice(1));
+  for (const [at, command] of commands.entries()) {
+    console.log(`[${at + 1}/${commands.length}] resuming a shard`);
+    peerster(command.split(' ').slice(1));
+  }
   const isSame = readFileSync(join(whole, 'runs.csv')).equals(readFileSync(join(killed, 'runs.csv')));
   console.log(isSame ? 'the results are identical' : `the results differ; see ${directory}`);
   process.exitCode = isSame && commands.length > 0 ? 0 : 1;
@@ -45,9 +51,9 @@ try {
   if (process.exitCode === 0) rmSync(directory, { recursive: true });
 }
 
-async function runWholeSweep(outputDirectory) {
+function runWholeSweep(outputDirectory) {
   const startedAt = performance.now();
-  await peerster([...SWEEP, '--output-dir', outputDirectory]);
+  peerster([...SWEEP, '--output-dir', outputDirectory]);
   return (performance.now() - startedAt) / 1_000;
 }
 
@@ -73,6 +79,7 @@ async function missingShards(outputDirectory) {
   return output.split('\n').filter((line) => line.startsWith('peerster network sweep '));
 }
 
+/** Runs the program. Its progress and its errors go to standard error. */
 function peerster(argv) {
-  return runOrThrow(process.execPath, ['dist/peerster.cjs', ...argv]);
+  execFileSync(process.execPath, ['dist/peerster.cjs', ...argv], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
