@@ -19,7 +19,7 @@ require-one-of = $(if $(filter $($(1)),$(2)),,$(error invalid $(1) value "$($(1)
 reject-args = $(if $(ARGS),$(error $(or $(1),$@ does not accept ARGS)))
 
 ## Runs `make test-all` with a random default seed and the extended tests, regenerates all code and builds the packages.
-## Duration: 45 minutes
+## Duration: 1 hour
 ## Requires: Cargo, a JDK and the tools for `make test-all`
 verify-extended:
 	$(call reject-args)
@@ -33,7 +33,7 @@ verify-oldest-languages: venv
 	@$(TEST_ENV) sh scripts/verify/oldest-languages.sh
 
 ## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js.
-## Duration: 1 hour
+## Duration: 90 minutes
 ## Requires: the tools for `make test-all`; installs the other Node.js versions from npm
 ## ARGS: [MAJOR_VERSION]...
 verify-node-versions:
@@ -50,7 +50,7 @@ verify-mutants:
 	@node scripts/verify/mutants.mjs $(ARGS)
 
 ## Runs the randomized network simulations with 1,000 seeds each, or replays one seed.
-## Duration: minutes
+## Duration: 40 minutes
 ## ARGS: [--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|swarm|paths]
 verify-simulation:
 	@node scripts/verify/simulation.mjs $(ARGS)
@@ -122,7 +122,8 @@ verify-broadcast-trees:
 	@node studies/measure.mjs studies/trees/main.ts
 
 ## Checks that all engines give similar results for six network files, and writes docs/studies/engine-agreement.md.
-## Duration: 10 minutes
+## Duration: 20 minutes
+## Requires: an idle machine
 ## ARGS: [--runs=10] [--only=NETWORK]
 verify-engine-agreement:
 	@node scripts/verify/engine-agreement.mjs --check $(ARGS)
