@@ -21,7 +21,10 @@ export class DurabilityChecker {
   /** Payloads seen so far, keyed by node, incarnation, and log position or rumor ID. */
   private readonly payloads = new Map<string, string>();
 
-  constructor(private readonly network: EmulatedEngine) {}
+  constructor(
+    private readonly network: EmulatedEngine,
+    private readonly hasBitFlips: boolean,
+  ) {}
 
   onAcknowledged(node: number, id: number, text: string): void {
     this.acknowledgments.push({ node, incarnation: this.incarnationOf(node), id, text });
@@ -37,10 +40,12 @@ export class DurabilityChecker {
       const { log } = this.network.node(node);
       const ownPayloads = new Map<number, string>();
       for (let at = log.oldest; at < log.next; at++) {
-        const { kind, origin, id, text } = entryAt(log, at);
+        const { kind, origin, id, text, gap } = entryAt(log, at);
         const isOwn = kind === 'rumor' && origin === name;
         if (isOwn) ownPayloads.set(id, text);
         if (at >= log.end) continue; // This entry is not visible to readers yet.
+        // A gap stands in for a damaged record until a copy arrives. That copy must match the original.
+        if (this.hasBitFlips && gap?.reason === 'damaged') continue;
         this.compare(`${name} ${incarnation} position ${at}`, text);
         if (isOwn) this.compare(`${name} ${incarnation} id ${id}`, text);
       }

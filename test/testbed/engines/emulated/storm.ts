@@ -94,7 +94,7 @@ class Storm {
       strategy,
       storage: disks,
     });
-    this.logs = disks && new DurabilityChecker(this.network);
+    this.logs = disks && new DurabilityChecker(this.network, disks.bitFlips > 0);
     this.target = new ConvergenceTarget(this.network);
     this.network.observe({
       onNodeChange: (_at, node, change) => {
