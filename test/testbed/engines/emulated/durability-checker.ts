@@ -41,11 +41,15 @@ export class DurabilityChecker {
       const ownPayloads = new Map<number, string>();
       for (let at = log.oldest; at < log.next; at++) {
         const { kind, origin, id, text, gap } = entryAt(log, at);
+        // A gap stands in for a damaged record until a copy arrives. That copy must match the original.
+        if (this.hasBitFlips && gap?.reason === 'damaged') {
+          const original = this.payloads.get(`${name} ${incarnation} id ${id}`);
+          if (origin === name && original !== undefined) ownPayloads.set(id, original);
+          continue;
+        }
         const isOwn = kind === 'rumor' && origin === name;
         if (isOwn) ownPayloads.set(id, text);
         if (at >= log.end) continue; // This entry is not visible to readers yet.
-        // A gap stands in for a damaged record until a copy arrives. That copy must match the original.
-        if (this.hasBitFlips && gap?.reason === 'damaged') continue;
         this.compare(`${name} ${incarnation} position ${at}`, text);
         if (isOwn) this.compare(`${name} ${incarnation} id ${id}`, text);
       }
