@@ -31,7 +31,7 @@ const SHORT_TIMEOUTS = {
   setupFiles: ['test/support/watchdog.ts'],
 };
 
-/** The value of `--testTimeout`. A tag's timeout would otherwise override the flag and end the runs of `make verify`. */
+// In Vitest, a tag's timeout overrides `--testTimeout`. The tags below therefore use the flag's value if it is set.
 const { testTimeout: requestedTimeout } = parseArgs({
   options: { testTimeout: { type: 'string' } },
   strict: false,

@@ -26,7 +26,7 @@ else {
 async function release() {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory);
-  // The Python build replaces dist/ if a source file is newer, so it must finish before npm reads that directory.
+  // Packing the Python package rebuilds a stale dist/, so `npm pack` must not read dist/ at the same time.
   const wheel = await packPython(directory, resolve('.cache/python/bin'));
   const [npm] = await Promise.all([packNpm(directory), packGo(modules, version)]);
   console.log(`Wrote the packages for version ${version} to release/.`);

@@ -124,7 +124,7 @@ describe('data format version', () => {
   });
 
   test('the error for an unreadable version file names the user that needs access', () => {
-    // File modes have no effect if the tests run as root.
+    // The error is simulated, because root can read a file regardless of its mode.
     const read = vi.spyOn(fs, 'readFileSync').mockImplementationOnce(() => {
       throw Object.assign(new Error('permission denied'), { code: 'EACCES' });
     });

@@ -489,7 +489,7 @@ export class Oracle {
     if (routeRumorInterval === 0 || routeRumorInterval > historyTimeout) return false;
     const nearby = active.filter((node) => node === origin || network.areLinked(node, origin));
     const nextId = Math.max(...nearby.map((node) => network.node(node).nextId(message.origin)));
-    // If a node still has the next rumor, ordinary repair must bring the later IDs to the origin.
+    // If any node retains the rumor with `nextId`, anti-entropy can deliver it, so the origin must still catch up.
     const isNext = ({ message: { origin: name, id } }: Copy): boolean => name === message.origin && id === nextId;
     return nextId <= message.id && !active.some((node) => this.listRetained(node).some(isNext));
   }

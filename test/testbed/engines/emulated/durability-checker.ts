@@ -41,7 +41,7 @@ export class DurabilityChecker {
       const ownPayloads = new Map<number, string>();
       for (let at = log.oldest; at < log.next; at++) {
         const { kind, origin, id, text, gap } = entryAt(log, at);
-        // A gap stands in for a damaged record until a copy arrives. That copy must match the original.
+        // A damaged record reads as a gap until a peer supplies a copy. A later check compares the copy with the original.
         if (this.hasBitFlips && gap?.reason === 'damaged') {
           const original = this.payloads.get(`${name} ${incarnation} id ${id}`);
           if (origin === name && original !== undefined) ownPayloads.set(id, original);

@@ -16,7 +16,7 @@ interface PrivateMessage {
   readonly to: number;
   /** The instances of the destination that have delivered the message. A restart without state creates an instance. */
   readonly recipients: Set<Node>;
-  /** Whether a node has forwarded the message without its ID, as it does if the next hop may be a course node. */
+  /** Whether a relay has removed the message's ID. Relays do so if the next hop may be a course node. */
   hasLostId: boolean;
 }
 
