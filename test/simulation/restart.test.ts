@@ -1,9 +1,68 @@
 import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { Random } from '../../src/core/protocol/random.js';
+import { settings } from '../../src/core/protocol/settings.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
+import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
 import { replayHint, seeds } from '../support/seeds.js';
+import { seededLinks } from '../support/spread.js';
 
 const NODE_COUNT = 5;
+
+interface Restart {
+  readonly topology: string;
+  /** Number of messages that the node publishes before it crashes. */
+  readonly messageCount: number;
+  /** Time from the node's last message until its restart, in milliseconds. */
+  readonly delayMs: number;
+}
+
+/** Restarts a node without its data, and returns the ID of the first message that it publishes afterward. */
+async function publishAfterRestart(
+  strategy: 'tree' | 'mongering',
+  { topology, messageCount, delayMs }: Restart,
+): Promise<number> {
+  const names = Array.from({ length: NODE_COUNT }, (_, at) => `n${at}`);
+  const network = EmulatedEngine.open({
+    seed: 1,
+    settings: settings({}),
+    nodes: names.map((name) => ({ name })),
+    links: seededLinks(topology, NODE_COUNT, 1),
+    behavior: new ActiveFaults(new Random(1), names, [
+      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 5 } },
+    ]),
+    strategy: BUILT_IN_STRATEGIES[strategy],
+  });
+  const wait = (ms: number): Promise<boolean> => network.time.until(() => false, ms);
+  for (let count = 1; count <= messageCount; count++) {
+    await wait(1_000);
+    await network.publish(0, `message ${count}`);
+  }
+  await wait(delayMs);
+  await network.crash(0);
+  await network.restart(0, 'lost');
+  const published = network.publish(0, 'after the restart');
+  await wait(1_000);
+  const id = await published;
+  await network.close();
+  return id;
+}
+
+describe('a node outside a cluster that restarts without its data', () => {
+  test.each(['tree', 'mongering'] as const)(
+    'continues above its earlier IDs with the %s strategy, however soon it restarts after its last message',
+    async (strategy) => {
+      for (const topology of ['line', 'ring', 'complete'])
+        for (const messageCount of [1, 3])
+          for (const delayMs of [20, 50, 100, 200, 300, 450, 600]) {
+            const restart = { topology, messageCount, delayMs };
+            expect(await publishAfterRestart(strategy, restart), JSON.stringify(restart)).toBe(messageCount + 1);
+          }
+    },
+  );
+});
 
 describe('two nodes with the same name', () => {
   test('two nodes with the same name report ID collisions, stop retransmitting the conflicting rumors, and still deliver other messages', {
