@@ -14,6 +14,8 @@ const DISK_FAULTS = {
   capacity: 2_000,
 };
 const DISK_FAULTS_WITH_BIT_FLIPS = { ...DISK_FAULTS, bitFlips: 0.5 };
+/** A seed in which nodes without extensions need a placeholder, because the only copy of a message is damaged. */
+const PLACEHOLDER_SEED = 664438587;
 
 async function stormWithDisks(seed: number): ReturnType<typeof storm> {
   const strategy = await findStrategy(seed % 2 === 0 ? 'tree' : 'mongering');
@@ -25,6 +27,12 @@ describe('a ten-node network under random network and disk faults', () => {
     tags: ['slow'],
   }, async () => {
     for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replayHint(seed)).toEqual([]);
+  });
+
+  test('a placeholder for a damaged message lets the nodes converge, and violates no invariant', {
+    tags: ['slow'],
+  }, async () => {
+    expect((await stormWithDisks(PLACEHOLDER_SEED)).failures).toEqual([]);
   });
 
   test('a simulation with random disk faults produces the same digest for the same seed', {

@@ -145,6 +145,8 @@ export class InvariantChecker {
         fail(1, node, `reported a gap at ${formatOrigin(origin)}:${firstId} too late`, now);
       firstChecked.set(origin, id + 1);
       gapEnds.set(origin, id + 1);
+      // An origin may replace its damaged message with a placeholder, which is a route rumor.
+      if (origin === node.origin && entry.gap.reason === 'damaged') setOf(this.routes, origin).add(id);
       return;
     }
     if (id < (gapEnds.get(origin) ?? 1))

@@ -120,7 +120,9 @@ class Storm {
     let hasConverged = false;
     while (!hasConverged && network.time.now - now < HEAL_TIMEOUT_MS) {
       hasConverged = await network.time.until(isHealed, RESTART_INTERVAL_MS);
-      if (!hasConverged && this.logs !== undefined) this.restartFailed();
+      if (hasConverged || this.logs === undefined) continue;
+      this.restartFailed();
+      for (const node of this.living()) if (this.isLastRumorDamaged(node)) this.publish(node);
     }
     const healing = network.time.now - now;
     this.logs?.check();
@@ -163,8 +165,7 @@ class Storm {
     return this.toggleLink();
   }
 
-  private publish(): void {
-    const node = this.drawNode('up');
+  private publish(node = this.drawNode('up')): void {
     if (node === undefined) return;
     const text = `text ${++this.requested} of seed ${this.seed}`;
     this.network.publish(node, text).then(
@@ -248,6 +249,19 @@ class Storm {
   private restartFailed(): void {
     for (const node of this.network.names.keys())
       if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
+  }
+
+  /**
+   * Returns whether the newest rumor of a node is damaged on its disk. If no peer has a copy, course nodes stay behind
+   * that ID until the node publishes again and sends them a placeholder.
+   */
+  private isLastRumorDamaged(node: number): boolean {
+    const { log, name } = this.network.node(node);
+    for (let at = log.next - 1; at >= log.oldest; at--) {
+      const { origin, id, gap } = entryAt(log, at);
+      if (origin === name && id > 0) return gap?.reason === 'damaged';
+    }
+    return false;
   }
 
   /**
