@@ -105,7 +105,14 @@ class Swarm {
     this.reachability = new Reachability(this.network, features);
     this.retention = new RetentionChecker(this.network, this.machines, this.report);
     this.oracle = new Oracle(this.network, features, this.reachability, this.retention, this.delays, this.report);
-    this.workloads = new Workloads(this.network, random.fork('workloads'), this.reachability, this.oracle, this.report);
+    this.workloads = new Workloads(
+      this.network,
+      features,
+      random.fork('workloads'),
+      this.reachability,
+      this.oracle,
+      this.report,
+    );
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);

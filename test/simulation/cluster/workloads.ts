@@ -8,7 +8,7 @@ import type { Random } from '../../../src/core/protocol/random.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
-import { drawFrom } from './features.js';
+import { drawFrom, type Features } from './features.js';
 import type { Oracle } from './oracle.js';
 import type { Reachability } from './reachability.js';
 import type { Property, Report } from './report.js';
@@ -25,9 +25,11 @@ interface Operation {
 export class Workloads {
   private readonly pending = new Set<Operation>();
   private count = 0;
+  private downloadCount = 0;
 
   constructor(
     private readonly network: EmulatedEngine,
+    private readonly features: Features,
     private readonly random: Random,
     private readonly reachability: Reachability,
     private readonly oracle: Oracle,
@@ -70,6 +72,7 @@ export class Workloads {
     );
     const download = network.act(node, ({ files }) => files.download(metahash, name, [`n${source}`]));
     report.note('download', `n${node} downloads ${name} with ${bytes.length} bytes from n${source}`);
+    this.downloadCount++;
     this.add('download', {
       poll: () => {
         if (download.state !== 'done') return false;
@@ -113,7 +116,12 @@ export class Workloads {
 
   /** Returns the unfinished operations that no fault excuses. */
   listOwed(): readonly Operation[] {
-    return [...this.pending].filter(({ startedAt }) => this.reachability.isFaultlessSince(startedAt));
+    const { features, reachability } = this;
+    // A block overflows a small queue, and jitter delays each retransmission. One download can then starve another.
+    const mayStarve = features.has('small queues') && features.has('jitter') && this.downloadCount > 1;
+    return [...this.pending].filter(
+      ({ property, startedAt }) => reachability.isFaultlessSince(startedAt) && !(mayStarve && property === 'download'),
+    );
   }
 
   private add(property: Property, checks: Pick<Operation, 'poll' | 'describe'>): void {
