@@ -23,9 +23,9 @@ requireKnownNames('--only', values.only ?? [], NETWORK_TESTS);
 const chosen = (values.only ?? NETWORK_TESTS).map((name) => `${DIR}/${name}.test.ts`);
 
 if (values.seed === undefined) {
-  runVitest(['--testTimeout=3600000', ...chosen], {
-    PEERSTER_SEEDS: requirePositiveInteger('--seeds', values.seeds),
-  });
+  const seeds = requirePositiveInteger('--seeds', values.seeds);
+  const timeoutMs = Math.max(3_600_000, 10_000 * Number(seeds));
+  runVitest([`--testTimeout=${timeoutMs}`, ...chosen], { PEERSTER_SEEDS: seeds });
 } else {
   runVitest(['--reporter=verbose', ...(values.only === undefined ? findSeededTests() : chosen)], {
     PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),

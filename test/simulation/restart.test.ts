@@ -52,7 +52,7 @@ async function publishAfterRestart(
 
 describe('a node outside a cluster that restarts without its data', () => {
   test.each(['tree', 'mongering'] as const)(
-    'continues above its earlier IDs with the %s strategy, however soon it restarts after its last message',
+    'continues above its earlier IDs with the %s strategy, if it restarts 20 to 600 ms after its last message',
     async (strategy) => {
       for (const topology of ['line', 'ring', 'complete'])
         for (const messageCount of [1, 3])

@@ -53,8 +53,8 @@ interface Message extends CheckedMessage {
   republished?: Message;
   /** The node whose graceful stop discarded the last copy without reporting it. */
   droppedBy?: number | undefined;
-  /** Whether a graceful stop has counted the message as not handed over. */
-  isReported?: boolean;
+  /** Start of the latest graceful stop, of any node, that has counted the message as not handed over. */
+  reportingStopAt?: number;
 }
 
 /** One entry of a log. An entry has a message, a gap or the text of a private message. */
@@ -431,14 +431,16 @@ export class Oracle {
     const isStranded = (message: Message): boolean =>
       message.isAcknowledged && !others.some((other) => hasPassed(other, message));
     const retained = this.listRetained(node).map(({ message }) => message);
-    // A stopping node hands over the messages that it had at the start, or got from a neighbor that was already stopping.
-    // A neighbor that stops later cannot rely on that node, and must report the other messages itself.
+    // A drain covers the messages that the node had when it began to stop, and those that stopping neighbors send later.
+    // The sender of any other message must report that message in its own stop.
+    const isReportedBySender = ({ reportingStopAt = 0, receivedAt }: Message): boolean => {
+      const at = receivedAt.get(node) as number;
+      return startedAt < at && at <= reportingStopAt;
+    };
+    const stranded = retained.filter((message) => isStranded(message) && !isReportedBySender(message));
     const remaining = others.filter((other) => !this.reachability.stopping.has(other.node));
     const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
-    const isReportedElsewhere = ({ isReported, receivedAt }: Message): boolean =>
-      isReported === true && (receivedAt.get(node) as number) > startedAt;
-    const stranded = retained.filter((message) => isStranded(message) && !isReportedElsewhere(message));
-    if (reportedCount >= unconfirmed.length) for (const message of unconfirmed) message.isReported = true;
+    if (reportedCount >= unconfirmed.length) for (const message of unconfirmed) message.reportingStopAt = startedAt;
     // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently. Retention
     // on a disk has already logged a warning about it.
     const unseen = (this.features.has('disks') ? [] : log.entries)

@@ -1,7 +1,9 @@
 // The clients of the swarm simulation that do more than broadcast: they send private messages, download files, and wait
-// for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down.
+// for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down. The one
+// exception is described at `isStarved`.
 
 import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
+import type { Download } from '../../../src/core/files/download.js';
 import { createContent } from '../../../src/core/protocol/content.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import type { Random } from '../../../src/core/protocol/random.js';
@@ -19,13 +21,17 @@ interface Operation {
   readonly startedAt: number;
   /** Returns whether the operation has succeeded, and checks its result if so. */
   poll(): boolean;
+  /** Returns whether the operation need not succeed, even without a fault. */
+  isExempt?(): boolean;
   describe(): string;
 }
 
 export class Workloads {
   private readonly pending = new Set<Operation>();
   private count = 0;
-  private downloadCount = 0;
+  private readonly downloads: Download[] = [];
+  /** The downloads that have run at the same time as another download. */
+  private readonly contended = new Set<Download>();
 
   constructor(
     private readonly network: EmulatedEngine,
@@ -72,13 +78,16 @@ export class Workloads {
     );
     const download = network.act(node, ({ files }) => files.download(metahash, name, [`n${source}`]));
     report.note('download', `n${node} downloads ${name} with ${bytes.length} bytes from n${source}`);
-    this.downloadCount++;
+    this.downloads.push(download);
+    const running = this.downloads.filter(({ state }) => state === 'running');
+    if (running.length > 1) for (const each of running) this.contended.add(each);
     this.add('download', {
       poll: () => {
         if (download.state !== 'done') return false;
         if (!isEqual(network.fileDisk(node)?.results.get(name), bytes)) report.fail('download', `${name} is corrupt`);
         return true;
       },
+      isExempt: () => this.isStarved(download),
       describe: () => `n${node} has not downloaded ${name}: ${download.error?.message ?? download.state}`,
     });
   }
@@ -116,15 +125,20 @@ export class Workloads {
 
   /** Returns the unfinished operations that no fault excuses. */
   listOwed(): readonly Operation[] {
-    const { features, reachability } = this;
-    // A block overflows a small queue, and jitter delays each retransmission. One download can then starve another.
-    const mayStarve = features.has('small queues') && features.has('jitter') && this.downloadCount > 1;
-    return [...this.pending].filter(
-      ({ property, startedAt }) => reachability.isFaultlessSince(startedAt) && !(mayStarve && property === 'download'),
-    );
+    return [...this.pending].filter((each) => this.reachability.isFaultlessSince(each.startedAt) && !each.isExempt?.());
   }
 
-  private add(property: Property, checks: Pick<Operation, 'poll' | 'describe'>): void {
+  /**
+   * Returns whether a download waits or has timed out behind other downloads on a path that is not supported. Each chunk
+   * overflows a small queue, and jitter delays its retransmissions by seconds.
+   */
+  private isStarved(download: Download): boolean {
+    const isPathSlow = this.features.has('small queues') && this.features.has('jitter');
+    const isWaiting = download.state === 'running' || download.error?.code === 'SOURCES_UNRESPONSIVE';
+    return isPathSlow && isWaiting && this.contended.has(download);
+  }
+
+  private add(property: Property, checks: Pick<Operation, 'poll' | 'isExempt' | 'describe'>): void {
     this.pending.add({ property, startedAt: this.network.now, ...checks });
   }
 

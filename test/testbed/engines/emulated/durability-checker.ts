@@ -27,7 +27,9 @@ export class DurabilityChecker {
   ) {}
 
   onAcknowledged(node: number, id: number, text: string): void {
-    this.acknowledgments.push({ node, incarnation: this.incarnationOf(node), id, text });
+    const incarnation = this.incarnationOf(node);
+    this.acknowledgments.push({ node, incarnation, id, text });
+    this.compare(`${this.network.names[node]} ${incarnation} id ${id}`, text);
   }
 
   /**

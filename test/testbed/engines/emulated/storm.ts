@@ -122,7 +122,7 @@ class Storm {
       hasConverged = await network.time.until(isHealed, RESTART_INTERVAL_MS);
       if (hasConverged || this.logs === undefined) continue;
       this.restartFailed();
-      for (const node of this.living()) if (this.isLastRumorDamaged(node)) this.publish(node);
+      for (const node of this.living()) if (this.owesPlaceholder(node)) this.publish(node);
     }
     const healing = network.time.now - now;
     this.logs?.check();
@@ -252,14 +252,16 @@ class Storm {
   }
 
   /**
-   * Returns whether the newest rumor of a node is damaged on its disk. If no peer has a copy, course nodes stay behind
-   * that ID until the node publishes again and sends them a placeholder.
+   * Returns whether the only copy of one of a node's own rumors is damaged, and blocks peers that cannot skip an ID.
+   * The node sends them a placeholder only after it has published again.
    */
-  private isLastRumorDamaged(node: number): boolean {
-    const { log, name } = this.network.node(node);
-    for (let at = log.next - 1; at >= log.oldest; at--) {
+  private owesPlaceholder(node: number): boolean {
+    const { log, name, rumors, settings } = this.network.node(node);
+    if (settings.extensions || rumors.find(name)?.sendsPlaceholders === true) return false;
+    const hasCopy = (id: number): boolean => this.living().some((other) => this.rumorsOf(other).has(`${name}:${id}`));
+    for (let at = log.oldest; at < log.next; at++) {
       const { origin, id, gap } = entryAt(log, at);
-      if (origin === name && id > 0) return gap?.reason === 'damaged';
+      if (origin === name && gap?.reason === 'damaged' && !hasCopy(id)) return true;
     }
     return false;
   }
