@@ -11,21 +11,48 @@ import { seededLinks } from '../support/spread.js';
 
 const NODE_COUNT = 5;
 
-interface Restart {
-  readonly topology: string;
-  /** Number of messages that the node publishes before it crashes. */
-  readonly messageCount: number;
-  /** Time from the node's last message until its restart, in milliseconds. */
-  readonly delayMs: number;
+/** The steps that precede the restart of node 0. */
+const HISTORIES: Readonly<Record<string, (network: EmulatedEngine) => Promise<void>>> = {
+  'its first message': (network) => publishEvery(network, 1_000, 1),
+  'its third message': (network) => publishEvery(network, 1_000, 3),
+  'a burst': async (network) => {
+    await wait(network, 1_000);
+    await publishEvery(network, 0, 300);
+  },
+  'a message to neighbors that have restarted too': async (network) => {
+    await publishEvery(network, 1_000, 3);
+    for (const neighbor of [...network.neighbors(0)]) {
+      await wait(network, 1_000);
+      await restartWithoutData(network, neighbor);
+    }
+    await publishEvery(network, 1_000, 1);
+  },
+  'its previous restart': async (network) => {
+    await publishEvery(network, 1_000, 3);
+    await wait(network, 2_000);
+    await restartWithoutData(network, 0);
+  },
+};
+
+function wait(network: EmulatedEngine, ms: number): Promise<boolean> {
+  return network.time.until(() => false, ms);
 }
 
-/** Restarts a node without its data, and returns the ID of the first message that it publishes afterward. */
-async function publishAfterRestart(
-  strategy: 'tree' | 'mongering',
-  { topology, messageCount, delayMs }: Restart,
-): Promise<number> {
+async function publishEvery(network: EmulatedEngine, intervalMs: number, count: number): Promise<void> {
+  for (let at = 0; at < count; at++) {
+    if (intervalMs > 0) await wait(network, intervalMs);
+    await network.publish(0, `m${at}`);
+  }
+}
+
+async function restartWithoutData(network: EmulatedEngine, node: number): Promise<void> {
+  await network.crash(node);
+  await network.restart(node, 'lost');
+}
+
+function openNetwork(strategy: 'tree' | 'mongering', topology: string): EmulatedEngine {
   const names = Array.from({ length: NODE_COUNT }, (_, at) => `n${at}`);
-  const network = EmulatedEngine.open({
+  return EmulatedEngine.open({
     seed: 1,
     settings: settings({}),
     nodes: names.map((name) => ({ name })),
@@ -35,31 +62,26 @@ async function publishAfterRestart(
     ]),
     strategy: BUILT_IN_STRATEGIES[strategy],
   });
-  const wait = (ms: number): Promise<boolean> => network.time.until(() => false, ms);
-  for (let count = 1; count <= messageCount; count++) {
-    await wait(1_000);
-    await network.publish(0, `message ${count}`);
-  }
-  await wait(delayMs);
-  await network.crash(0);
-  await network.restart(0, 'lost');
-  const published = network.publish(0, 'after the restart');
-  await wait(1_000);
-  const id = await published;
-  await network.close();
-  return id;
 }
 
-describe('a node outside a cluster that restarts without its data', () => {
-  test.each(['tree', 'mongering'] as const)(
-    'continues above its earlier IDs with the %s strategy, if it restarts 20 to 600 ms after its last message',
-    async (strategy) => {
+describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the %s strategy', (strategy) => {
+  test.for(Object.entries(HISTORIES))(
+    'continues above its earlier IDs if it restarts without its data shortly after %s',
+    { tags: ['slow'] },
+    async ([, history]) => {
       for (const topology of ['line', 'ring', 'complete'])
-        for (const messageCount of [1, 3])
-          for (const delayMs of [20, 50, 100, 200, 300, 450, 600]) {
-            const restart = { topology, messageCount, delayMs };
-            expect(await publishAfterRestart(strategy, restart), JSON.stringify(restart)).toBe(messageCount + 1);
-          }
+        for (const delayMs of [20, 60, 100, 300, 600]) {
+          const network = openNetwork(strategy, topology);
+          await history(network);
+          await wait(network, delayMs);
+          // The node may reuse an ID that one of its neighbors has not received yet.
+          const nextId = Math.min(...Array.from(network.neighbors(0), (neighbor) => network.nextId(neighbor, 'n0')));
+          await restartWithoutData(network, 0);
+          const published = network.publish(0, 'after the restart');
+          await wait(network, 2_000);
+          expect(await published, `${topology}, ${delayMs} ms`).toBeGreaterThanOrEqual(nextId);
+          await network.close();
+        }
     },
   );
 });

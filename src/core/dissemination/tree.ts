@@ -364,8 +364,6 @@ export class Tree implements Dissemination, StatusPolicy {
   isServed(origin: Origin, peer: Peer): boolean {
     const branch = this.branches[origin.slot];
     if (branch === undefined || branch.ageAt(this.parts.context.now) >= MAX_TRANSIT_TIME_MS) return false;
-    // A publisher that is missing its own rumors has restarted, and waits only briefly before it reuses their IDs (I5).
-    if (peer === branch.publisher && this.parts.mode.mayRecoverOwnRumors) return false;
     this.announcements.add(this.linkTo(peer) as TreeLink, origin.name, false);
     return true;
   }

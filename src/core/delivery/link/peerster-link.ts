@@ -219,14 +219,15 @@ export class PeersterLink extends Link implements Timer {
   }
 
   repair({ behind, status }: VectorComparison, filter: GapFilter | undefined): boolean {
-    // A neighbor that has restarted without its data waits only briefly before it reuses its IDs (I5). The window may
-    // be full of packets to its previous run, and the next probe would come too late.
+    // A neighbor that has restarted without its data waits only briefly before it reuses its IDs (I5). Its rumors may
+    // be held back because they seem to be in transit, or the window may be full. A checkpoint makes it ask for them.
     const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && status.scope.kind === 'all' && status.want.length === 0;
     // The buffered rumors of its previous run must expire before it does so.
     if (mayAwaitIds && this.neighbor.stream !== undefined) this.neighbor.stream = undefined;
-    if (mayAwaitIds && this.traffic?.unanswered[0] !== undefined) this.recover(this.parts.context.now);
-    if (behind.length === 0) return false;
     const { isValidated } = this;
+    const hasLostRumors = mayAwaitIds && isValidated && behind.some(({ origin }) => origin.nextHop === this.peer);
+    if (hasLostRumors || (mayAwaitIds && this.traffic?.unanswered[0])) this.recover(this.parts.context.now);
+    if (behind.length === 0) return false;
     const isLarge = isValidated && this.exceedsWindow(behind);
     const gaps = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer));
     for (const gap of isValidated ? gaps : gaps.slice(0, MAX_UNVALIDATED_GAPS)) {
