@@ -256,12 +256,13 @@ class Storm {
    * The node sends them a placeholder only after it has published again.
    */
   private owesPlaceholder(node: number): boolean {
-    const { log, name, rumors, settings } = this.network.node(node);
-    if (settings.extensions || rumors.find(name)?.sendsPlaceholders === true) return false;
-    const hasCopy = (id: number): boolean => this.living().some((other) => this.rumorsOf(other).has(`${name}:${id}`));
+    const { log, name, settings } = this.network.node(node);
+    if (settings.extensions) return false;
+    const hasSpread = (id: number): boolean =>
+      this.living().some((other) => other !== node && this.network.nextId(other, name) > id);
     for (let at = log.oldest; at < log.next; at++) {
       const { origin, id, gap } = entryAt(log, at);
-      if (origin === name && gap?.reason === 'damaged' && !hasCopy(id)) return true;
+      if (origin === name && gap?.reason === 'damaged' && !hasSpread(id)) return true;
     }
     return false;
   }
