@@ -408,7 +408,8 @@ interface Message {
 
 /**
  * Returns a scenario that produces the same run for the given seed but lists every link, message, churn event and
- * mobility event explicitly. The shrinker can then remove each item individually.
+ * mobility event explicitly. The shrinker can then remove each item individually. The run can differ if a message had to
+ * wait for its node, because the new scenario does not preserve its order among the events of the same millisecond.
  */
 export async function expandGeneratedEvents(scenario: Scenario, options: TrialOptions): Promise<Scenario> {
   /** The messages that clients submitted during the run. */
