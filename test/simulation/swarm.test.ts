@@ -11,7 +11,7 @@ const SAMPLE = [
   17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 500559, 2000010, 3000215,
 ];
 /** The part of the sample that draws the default mode. */
-const DEFAULT_MODE_SAMPLE = [163, 244, 321, 472, 922, 3866, 500035, 230830975, 664438567];
+const DEFAULT_MODE_SAMPLE = [163, 244, 321, 472, 922, 3866, 16129, 500035, 230830975, 664438567];
 /** The part of the sample that draws jitter or delay steps: three clusters, then four runs in the default mode. */
 const DELAY_SAMPLE = [1037, 1066, 664438801, 1021, 1024, 1083, 664438984];
 const IS_SAMPLE = seeds(0).length === 0;
