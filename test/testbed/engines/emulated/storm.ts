@@ -118,8 +118,11 @@ class Storm {
     const isConverged = makeConvergenceCheck(network, this.target);
     const isHealed = (): boolean => this.rejected + this.published === this.requested && isConverged();
     let hasConverged = false;
-    while (!hasConverged && network.time.now - now < HEAL_TIMEOUT_MS) {
-      hasConverged = await network.time.until(isHealed, RESTART_INTERVAL_MS);
+    // A version vector also covers a damaged record, so the repair of that record can take longer than convergence.
+    const isRepairing = (): boolean => this.logs !== undefined && this.differences().length > 0;
+    while ((!hasConverged || isRepairing()) && network.time.now - now < HEAL_TIMEOUT_MS) {
+      await network.time.until(() => !hasConverged && isHealed(), RESTART_INTERVAL_MS);
+      hasConverged = isHealed();
       if (hasConverged || this.logs === undefined) continue;
       this.restartFailed();
       for (const node of this.living()) if (this.owesPlaceholder(node)) this.publish(node);
