@@ -137,7 +137,8 @@ export class InvariantChecker {
     const { kind, origin, id, firstId } = summarize(entry);
     if (entry.kind === 'message' && entry.message.kind === 'private')
       this.checkPrivate(node, origin, entry.message.destination ?? '', contentKey(entry.message.content), now);
-    if (kind !== 'rumor' && kind !== 'gap') return;
+    // The gap for a damaged private message has the ID 0.
+    if ((kind !== 'rumor' && kind !== 'gap') || id === 0) return;
     const ids = setOf(accepted, origin);
     const first = Math.max(nextIds.get(origin) ?? 1, firstChecked.get(origin) ?? 1);
     for (let earlier = first; earlier < firstId; earlier++) this.checkAccepted(node, origin, earlier, ids, now);
