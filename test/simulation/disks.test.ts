@@ -14,8 +14,12 @@ const DISK_FAULTS = {
   capacity: 2_000,
 };
 const DISK_FAULTS_WITH_BIT_FLIPS = { ...DISK_FAULTS, bitFlips: 0.5 };
-/** A seed in which nodes without extensions need a placeholder, because the only copy of a message is damaged. */
-const PLACEHOLDER_SEED = 664438587;
+/** Seeds with rare kinds of damage. */
+const DAMAGE_SEEDS = [
+  ['the only copy of a message', 664438587],
+  ['a private message', 104876868],
+  ['a message in a sealed segment', 104876880],
+] as const;
 
 async function stormWithDisks(seed: number): ReturnType<typeof storm> {
   const strategy = await findStrategy(seed % 2 === 0 ? 'tree' : 'mongering');
@@ -26,14 +30,19 @@ describe('a ten-node network under random network and disk faults', () => {
   test('under random network and disk faults, nodes lose no acknowledged message and never reuse a rumor ID or log offset', {
     tags: ['slow'],
   }, async () => {
-    for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replayHint(seed)).toEqual([]);
+    for (const seed of seeds(3)) {
+      const { failures } = await stormWithDisks(seed).catch((error: unknown) => ({ failures: [String(error)] }));
+      expect.soft(failures, replayHint(seed)).toEqual([]);
+    }
   });
 
-  test('a placeholder for a damaged message lets the nodes converge, and violates no invariant', {
-    tags: ['slow'],
-  }, async () => {
-    expect((await stormWithDisks(PLACEHOLDER_SEED)).failures).toEqual([]);
-  });
+  test.for(DAMAGE_SEEDS)(
+    'nodes converge and violate no invariant if a bit flip damages %s',
+    { tags: ['slow'] },
+    async ([, seed]) => {
+      expect((await stormWithDisks(seed)).failures).toEqual([]);
+    },
+  );
 
   test('a simulation with random disk faults produces the same digest for the same seed', {
     tags: ['slow'],

@@ -121,6 +121,7 @@ class Storm {
     // A version vector also covers a damaged record, so the repair of that record can take longer than convergence.
     const isRepairing = (): boolean => this.logs !== undefined && this.differences().length > 0;
     while ((!hasConverged || isRepairing()) && network.time.now - now < HEAL_TIMEOUT_MS) {
+      if (hasConverged) this.readLogs();
       await network.time.until(() => !hasConverged && isHealed(), RESTART_INTERVAL_MS);
       hasConverged = isHealed();
       if (hasConverged || this.logs === undefined) continue;
@@ -252,6 +253,14 @@ class Storm {
   private restartFailed(): void {
     for (const node of this.network.names.keys())
       if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
+  }
+
+  /** Reads every log as a client does. A node finds damage in an older segment only when the record is read. */
+  private readLogs(): void {
+    for (const node of this.living()) {
+      const { log } = this.network.node(node);
+      for (let at = log.oldest; at < log.end; at++) log.read(at);
+    }
   }
 
   /**
