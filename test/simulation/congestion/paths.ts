@@ -133,7 +133,9 @@ export function limitsOf(scenario: PathScenario, elapsedMs = 0): { maxMs: number
   const charge = kind === 'private messages' ? Math.max(1, 1_024 / unitBytes) : 1;
   const windowBytes = Math.min(Math.min(renoBytes, 32 * path.queueBytes) / charge, (maxCount * unitBytes) / hops);
   const rate = Math.min(bytesPerMs, windowBytes / roundTripMs);
-  const roundTrips = 6 * hops + Math.log2(1 + (charge * necessaryBytes) / INITIAL_WINDOW_BYTES);
+  // A probe timeout precedes the repair of a lost last message, and a second loss can hit the repair.
+  const tailRoundTrips = path.loss > 0 ? 3 : 0;
+  const roundTrips = 6 * hops + tailRoundTrips + Math.log2(1 + (charge * necessaryBytes) / INITIAL_WINDOW_BYTES);
   // Slow start loses up to one full path, and sends its first window before it knows the path.
   const overshootBytes = Math.min(necessaryBytes, 2 * path.delayMs * bytesPerMs + path.queueBytes);
   // A loss can cost one more window, and a longer path makes a download repeat its outstanding requests.
