@@ -12,7 +12,7 @@ describe('routing, private messages and searches under packet loss, duplication,
     const messages = { sent: 0, arrived: 0 };
     for (const seed of SEEDS) {
       const outcome = runUnicastScenario(seed);
-      expect(outcome.failures, replayHint(seed)).toEqual([]);
+      expect.soft(outcome.failures, replayHint(seed)).toEqual([]);
       messages.sent += outcome.messages.sent;
       messages.arrived += outcome.messages.arrived;
     }

@@ -25,7 +25,8 @@ interface TrackedSearch {
   readonly from: number;
   /** Maximum number of requests that the search's budgets allow. */
   readonly maxRequests: number;
-  readonly reportedHolders: Set<string>;
+  /** For each holder, the instance of the searching node that last reported it. A late reply can outlast a restart. */
+  readonly reporters: Map<string, Node>;
   requests: number;
 }
 
@@ -108,7 +109,7 @@ export class UnicastChecker implements NetworkObserver {
     const tracked: TrackedSearch = {
       from,
       maxRequests: budget === 0 ? MAX_REQUESTS : budget - 1,
-      reportedHolders: new Set(),
+      reporters: new Map(),
       requests: 0,
       search: undefined,
     };
@@ -182,8 +183,10 @@ export class UnicastChecker implements NetworkObserver {
     const has = [...(this.sharers.get(keyword) ?? [])].some((sharer) => this.nameOf(sharer) === holder);
     if (tracked === undefined || tracked.from !== node || !has || holder === this.nameOf(node))
       return void this.failures.push(`${node} found ${fileName} at ${holder}`);
-    if (tracked.reportedHolders.has(holder)) this.failures.push(`${node} reported ${fileName} at ${holder} twice`);
-    tracked.reportedHolders.add(holder);
+    const reporter = this.current.node(node);
+    if (tracked.reporters.get(holder) === reporter)
+      this.failures.push(`${node} reported ${fileName} at ${holder} twice`);
+    tracked.reporters.set(holder, reporter);
   }
 
   private nameOf(node: number): string {
