@@ -37,9 +37,9 @@ function startSearch() {
     searches.fire(context.now);
     for (const member of MEMBERS) searches.onOffer([range(10 * member.port)], member);
   };
-  /** Concludes the search while the members with the given ports have answered as neighbors. */
+  /** Concludes the search while the members with the given ports have answered as neighbors, none below `lowestId`. */
   const conclude = (lowestId: number, ports: readonly number[]): boolean =>
-    searches.conclude(search, lowestId, new Map(ports.map((port) => [peer(port), undefined])));
+    searches.conclude(search, lowestId, new Map(ports.map((port) => [peer(port), Math.max(lowestId, 10 * port)])));
   return { context, searches, dialed, sweep, conclude };
 }
 
@@ -55,6 +55,14 @@ test('a search dials the best member again if its link has closed', () => {
   sweep();
   expect(conclude(10, [1, 5])).toBe(true);
   expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
+});
+
+test('a search does not dial a member again that has discarded more rumors, even if its link has closed', () => {
+  const { context, dialed, sweep, conclude } = startSearch();
+  sweep();
+  conclude(500, [1]);
+  context.now += 1_000;
+  expect([conclude(500, [10]), dialed]).toEqual([false, [2, 2]]);
 });
 
 test('a search keeps dialing a live member that has offered older rumors', () => {

@@ -12,8 +12,8 @@ const SAMPLE = [
 ];
 /** The part of the sample that draws the default mode. */
 const DEFAULT_MODE_SAMPLE = [163, 244, 321, 472, 922, 3866, 16129, 500035, 230830975, 664438567];
-/** The part of the sample that draws jitter or delay steps: three clusters, then four runs in the default mode. */
-const DELAY_SAMPLE = [1037, 1066, 664438801, 1021, 1024, 1083, 664438984];
+/** The part of the sample that draws jitter or delay steps: four clusters, then four runs in the default mode. */
+const DELAY_SAMPLE = [1037, 1066, 664438801, 104877427, 1021, 1024, 1083, 664438984];
 const IS_SAMPLE = seeds(0).length === 0;
 const SEEDS = IS_SAMPLE ? [...SAMPLE, ...DEFAULT_MODE_SAMPLE, ...DELAY_SAMPLE] : seeds(0);
 /** A seed that draws encryption. */

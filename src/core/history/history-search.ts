@@ -87,18 +87,22 @@ export class HistorySearch implements Timer {
    * Returns whether no other member can supply older rumors than the neighbors. If a member can, links to that member.
    *
    * @param lowestId The lowest history start among the neighbors.
-   * @param answers The neighbors that have answered.
+   * @param starts The latest history start of each neighbor that has answered.
    */
-  conclude(search: OriginSearch, lowestId: number, answers: ReadonlyMap<Peer, unknown>): boolean {
-    const { answeredAt, candidates, dialed, request } = search;
+  conclude(search: OriginSearch, lowestId: number, starts: ReadonlyMap<Peer, number>): boolean {
+    const { answeredAt, dialed, request } = search;
     if (answeredAt === undefined) return false;
     const { now } = this.parts.context;
-    const hasAnswered = ({ member }: Candidate): boolean => {
+    const startOf = ({ member }: Candidate): number | undefined => {
       const peer = this.overlay.neighborOf(member.epoch);
-      return peer !== undefined && answers.has(peer);
+      return peer && starts.get(peer);
     };
+    const hasAnswered = (candidate: Candidate): boolean => startOf(candidate) !== undefined;
+    // A member whose start has risen since the sweep must not use up an attempt if its link closes.
+    const hasRisen = (each: Candidate): boolean => (startOf(each) ?? 0) > each.firstId;
+    search.candidates = search.candidates.filter((each) => each.firstId <= request.firstId || !hasRisen(each));
     // If a member had the missing ID, the sweep ended early, and the remaining members must still be asked.
-    const best = candidates.find((each) => each.firstId <= request.firstId || !hasAnswered(each));
+    const best = search.candidates.find((each) => each.firstId <= request.firstId || !hasAnswered(each));
     if (best === undefined || best.firstId >= lowestId) {
       // Members may have joined or caught up since the sweep. One repetition keeps the total time bounded.
       if (search.wasRefreshed || now - answeredAt < this.parts.settings.historyTimeout / 2) return true;

@@ -479,7 +479,8 @@ export class History implements Timer {
       ({ origin, firstId }) => this.nextIdOf(origin) === firstId,
     );
     wait.search ??= this.memberSearch.start(this.requestFor(wait));
-    return this.memberSearch.conclude(wait.search, lowestStartOf(sources), wait.answers);
+    const starts = new Map(Array.from(wait.answers, ([peer, { firstId }]) => [peer, firstId]));
+    return this.memberSearch.conclude(wait.search, lowestStartOf(sources), starts);
   }
 
   private findEarlierEpoch(wait: Wait): Want | undefined {
