@@ -123,7 +123,7 @@ verify-broadcast-trees:
 
 ## Checks that all engines give similar results for six network files, and writes docs/studies/engine-agreement.md.
 ## Duration: 20 minutes
-## Requires: an idle machine
+## Requires: an idle machine on which 30 node processes do not saturate the CPU; two cores at 2 GHz are too slow
 ## ARGS: [--runs=10] [--only=NETWORK]
 verify-engine-agreement:
 	@node scripts/verify/engine-agreement.mjs --check $(ARGS)
@@ -136,7 +136,7 @@ verify-shrinking:
 	@node scripts/verify/shrinking.mjs $(ARGS)
 
 ## Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.
-## Duration: minutes
+## Duration: 30 minutes
 ## ARGS: [--runs=10000] [--shards=20]
 verify-sweep-resume:
 	@node scripts/verify/sweep-resume.mjs $(ARGS)
