@@ -37,7 +37,7 @@ function startSearch() {
     searches.fire(context.now);
     for (const member of MEMBERS) searches.onOffer([range(10 * member.port)], member);
   };
-  /** Concludes the search while the members with the given ports have answered as neighbors, none below `lowestId`. */
+  /** Calls `conclude` with the members at `ports` as neighbors. Each reports a history start of at least `lowestId`. */
   const conclude = (lowestId: number, ports: readonly number[]): boolean =>
     searches.conclude(search, lowestId, new Map(ports.map((port) => [peer(port), Math.max(lowestId, 10 * port)])));
   return { context, searches, dialed, sweep, conclude };

@@ -30,7 +30,7 @@ export class Workloads {
   private readonly pending = new Set<Operation>();
   private count = 0;
   private readonly downloads: Download[] = [];
-  /** The downloads that have run at the same time as another download. */
+  /** The downloads that have overlapped in time with another download. */
   private readonly contended = new Set<Download>();
 
   constructor(
