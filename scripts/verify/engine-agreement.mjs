@@ -1,12 +1,16 @@
 // Runs six files from examples/networks on each engine, compares the real-time engines with the emulated engine, and
 // writes docs/studies/engine-agreement.md. Takes several minutes because the networks run in real time.
 //
-//   node scripts/verify/engine-agreement.mjs [--runs 10] [--only NAME] [--check]
+//   node scripts/verify/engine-agreement.mjs [--runs 10] [--only NAME] [--slowdown N] [--check]
 //
 // With --check, the script fails if a run fails or if the median of a metric in CHECKED_METRICS differs from the
 // emulated result by more than 10%.
+//
+// The emulator does not model CPU time, so the engines can agree only while the node processes leave some CPU idle. On
+// a slower machine, --slowdown multiplies every duration in the files for all engines. The page describes the files as
+// they are, so the script does not write it with --slowdown or --only.
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
@@ -18,6 +22,7 @@ const { values } = parseArgs({
   options: {
     runs: { type: 'string', default: '10' },
     only: { type: 'string' },
+    slowdown: { type: 'string', default: '1' },
     check: { type: 'boolean', default: false },
   },
 });
@@ -26,6 +31,8 @@ const ALL_FILES = ['broadcast', 'cars', 'fire', 'partition', 'bursts', 'churn'];
 const FILES = values.only === undefined ? ALL_FILES : [values.only];
 requireKnownNames('--only', FILES, ALL_FILES);
 requirePositiveInteger('--runs', values.runs);
+requirePositiveInteger('--slowdown', values.slowdown);
+const SLOWDOWN = Number(values.slowdown);
 const REAL_TIME_ENGINES = ['local', 'processes'];
 const ENGINES = ['emulated', ...REAL_TIME_ENGINES];
 const TOLERANCE = 0.1;
@@ -51,19 +58,17 @@ for (const file of FILES) {
 const failureCount = report();
 if (values.check && failureCount > 0) process.exitCode = 1;
 
+/** Returns the text of an example file, with durations such as `2.5 s` and `20-40 ms` multiplied by the slowdown. */
+function readSlowedNetwork(file) {
+  const text = readFileSync(`examples/networks/${file}.yaml`, 'utf8');
+  return text.replace(/[\d.]+(?=(-[\d.]+)? m?s\b)/g, (number) => String(Number(number) * SLOWDOWN));
+}
+
 async function measure(file, engine) {
-  const argv = [
-    'dist/peerster.cjs',
-    'network',
-    'run',
-    `examples/networks/${file}.yaml`,
-    '--engine',
-    engine,
-    '--runs',
-    values.runs,
-    '--json',
-  ];
-  const result = await execute('node', argv, { maxBuffer: 2 ** 28 }).catch((error) => error);
+  const argv = ['dist/peerster.cjs', 'network', 'run', '-', '--engine', engine, '--runs', values.runs, '--json'];
+  const execution = execute('node', argv, { maxBuffer: 2 ** 28 });
+  execution.child.stdin?.end(readSlowedNetwork(file));
+  const result = await execution.catch((error) => error);
   const failure = result.code === undefined ? '' : result.stderr.trim();
   const text = result.stdout;
   if (text === '') throw new Error(failure);
@@ -98,8 +103,9 @@ ${rows.map(({ cells }) => `| ${cells.join(' | ')} |`).join('\n')}
 Measured on ${new Date().toISOString().slice(0, 10)}, Node ${process.version}, ${cpus().length} × ${cpus()[0]?.model.trim()}, by \`make verify CHECK=engine-agreement\`; load average ${Math.min(...loads)} to
 ${Math.max(...loads)}. On a busy machine, the latencies of the \`processes\` engine include scheduling delays.
 `;
-  if (values.only === undefined) writeFileSync('docs/studies/engine-agreement.md', page);
+  if (values.only === undefined && SLOWDOWN === 1) writeFileSync('docs/studies/engine-agreement.md', page);
   console.log(page);
+  if (SLOWDOWN > 1) console.log(`All durations in the network files were multiplied by ${SLOWDOWN}.`);
   return (
     rows.filter(({ exceedsTolerance }) => exceedsTolerance).length +
     [...results.values()].filter(({ failure }) => failure).length
