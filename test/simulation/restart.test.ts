@@ -10,11 +10,11 @@ import { replayHint, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 
 const NODE_COUNT = 5;
+const TOPOLOGIES = ['line', 'ring', 'complete'];
+const RESTART_DELAYS_MS = [20, 60, 100, 300, 600];
 
 /** The steps that precede the restart of node 0. */
 const HISTORIES: Readonly<Record<string, (network: EmulatedEngine) => Promise<void>>> = {
-  'its first message': (network) => publishEvery(network, 1_000, 1),
-  'its third message': (network) => publishEvery(network, 1_000, 3),
   'a burst': async (network) => {
     await wait(network, 1_000);
     await publishEvery(network, 0, 300);
@@ -50,6 +50,14 @@ async function restartWithoutData(network: EmulatedEngine, node: number): Promis
   await network.restart(node, 'lost');
 }
 
+/** Restarts node 0 without its data, and returns the ID of the message that it then publishes. */
+async function restartAndPublish(network: EmulatedEngine): Promise<number> {
+  await restartWithoutData(network, 0);
+  const published = network.publish(0, 'after the restart');
+  await wait(network, 2_000);
+  return published;
+}
+
 function openNetwork(strategy: 'tree' | 'mongering', topology: string): EmulatedEngine {
   const names = Array.from({ length: NODE_COUNT }, (_, at) => `n${at}`);
   return EmulatedEngine.open({
@@ -65,21 +73,33 @@ function openNetwork(strategy: 'tree' | 'mongering', topology: string): Emulated
 }
 
 describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the %s strategy', (strategy) => {
+  test.for([1, 3])(
+    'continues with the next ID if it restarts without its data shortly after message %i',
+    { tags: ['slow'] },
+    async (messageCount) => {
+      for (const topology of TOPOLOGIES)
+        for (const delayMs of RESTART_DELAYS_MS) {
+          const network = openNetwork(strategy, topology);
+          await publishEvery(network, 1_000, messageCount);
+          await wait(network, delayMs);
+          expect(await restartAndPublish(network), `${topology}, ${delayMs} ms`).toBe(messageCount + 1);
+          await network.close();
+        }
+    },
+  );
+
   test.for(Object.entries(HISTORIES))(
     'continues above its earlier IDs if it restarts without its data shortly after %s',
     { tags: ['slow'] },
     async ([, history]) => {
-      for (const topology of ['line', 'ring', 'complete'])
-        for (const delayMs of [20, 60, 100, 300, 600]) {
+      for (const topology of TOPOLOGIES)
+        for (const delayMs of RESTART_DELAYS_MS) {
           const network = openNetwork(strategy, topology);
           await history(network);
           await wait(network, delayMs);
           // The node may reuse an ID that one of its neighbors has not received yet.
           const nextId = Math.min(...Array.from(network.neighbors(0), (neighbor) => network.nextId(neighbor, 'n0')));
-          await restartWithoutData(network, 0);
-          const published = network.publish(0, 'after the restart');
-          await wait(network, 2_000);
-          expect(await published, `${topology}, ${delayMs} ms`).toBeGreaterThanOrEqual(nextId);
+          expect(await restartAndPublish(network), `${topology}, ${delayMs} ms`).toBeGreaterThanOrEqual(nextId);
           await network.close();
         }
     },
