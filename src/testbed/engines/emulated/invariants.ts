@@ -138,7 +138,7 @@ export class InvariantChecker {
     if (entry.kind === 'message' && entry.message.kind === 'private')
       this.checkPrivate(node, origin, entry.message.destination ?? '', contentKey(entry.message.content), now);
     // The gap for a damaged private message has the ID 0.
-    if ((kind !== 'rumor' && kind !== 'gap') || id === 0) return;
+    if (kind !== 'rumor' && (kind !== 'gap' || id === 0)) return;
     const ids = setOf(accepted, origin);
     const first = Math.max(nextIds.get(origin) ?? 1, firstChecked.get(origin) ?? 1);
     for (let earlier = first; earlier < firstId; earlier++) this.checkAccepted(node, origin, earlier, ids, now);
