@@ -123,7 +123,7 @@ verify-broadcast-trees:
 
 ## Checks that all engines give similar results for six network files, and writes docs/studies/engine-agreement.md.
 ## Duration: 20 minutes
-## Requires: an idle machine on which 30 node processes do not saturate the CPU; two cores at 2 GHz need --slowdown=3
+## Requires: an idle machine on which 36 node processes do not saturate the CPU; two cores at 2 GHz need --slowdown=3
 ## ARGS: [--runs=10] [--only=NETWORK] [--slowdown=1]
 verify-engine-agreement:
 	@node scripts/verify/engine-agreement.mjs --check $(ARGS)

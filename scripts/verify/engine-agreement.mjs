@@ -7,8 +7,8 @@
 // emulated result by more than 10%.
 //
 // The emulator does not model CPU time, so the engines can agree only while the node processes leave some CPU idle. On
-// a slower machine, --slowdown multiplies every duration in the files for all engines. The page describes the files as
-// they are, so the script does not write it with --slowdown or --only.
+// a slower machine, --slowdown multiplies every duration in the files for all engines, but not the default
+// settings. The page describes the files as they are, so the script does not write it with --slowdown or --only.
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';

@@ -222,7 +222,7 @@ export class PeersterLink extends Link implements Timer {
     // A neighbor that has restarted without its data waits only briefly before it reuses its IDs (I5). Its rumors may
     // be held back because they seem to be in transit, or the window may be full. A checkpoint makes it ask for them.
     const mayAwaitIds = this.parts.mode.mayRecoverOwnRumors && status.scope.kind === 'all' && status.want.length === 0;
-    // The buffered rumors of its previous run must expire before it does so.
+    // The buffered rumors of the neighbor's previous run must expire before the neighbor can reuse their IDs.
     if (mayAwaitIds && this.neighbor.stream !== undefined) this.neighbor.stream = undefined;
     const { isValidated } = this;
     const hasLostRumors = mayAwaitIds && isValidated && behind.some(({ origin }) => origin.nextHop === this.peer);
