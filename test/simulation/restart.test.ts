@@ -10,6 +10,7 @@ import { replayHint, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 
 const NODE_COUNT = 5;
+const NAMES = Array.from({ length: NODE_COUNT }, (_, at) => `n${at}`);
 const TOPOLOGIES = ['line', 'ring', 'complete'];
 const RESTART_DELAYS_MS = [20, 60, 100, 300, 600];
 
@@ -50,26 +51,30 @@ async function restartWithoutData(network: EmulatedEngine, node: number): Promis
   await network.restart(node, 'lost');
 }
 
-/** Restarts node 0 without its data, and returns the ID of the message that it then publishes. */
-async function restartAndPublish(network: EmulatedEngine): Promise<number> {
-  await restartWithoutData(network, 0);
-  const published = network.publish(0, 'after the restart');
+/** Restarts a node without its data, and returns the ID of the message that it then publishes. */
+async function restartAndPublish(network: EmulatedEngine, node: number): Promise<number> {
+  await restartWithoutData(network, node);
+  const published = network.publish(node, 'after the restart');
   await wait(network, 2_000);
   return published;
 }
 
-function openNetwork(strategy: 'tree' | 'mongering', topology: string): EmulatedEngine {
-  const names = Array.from({ length: NODE_COUNT }, (_, at) => `n${at}`);
+/** Opens a network whose links have a delay of 5 ms. The caller may add faults to `faults` while the network runs. */
+function openNetwork(strategy: 'tree' | 'mongering', topology: string, faults = createFaults()): EmulatedEngine {
   return EmulatedEngine.open({
     seed: 1,
     settings: settings({}),
-    nodes: names.map((name) => ({ name })),
+    nodes: NAMES.map((name) => ({ name })),
     links: seededLinks(topology, NODE_COUNT, 1),
-    behavior: new ActiveFaults(new Random(1), names, [
-      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 5 } },
-    ]),
+    behavior: faults,
     strategy: BUILT_IN_STRATEGIES[strategy],
   });
+}
+
+function createFaults(): ActiveFaults {
+  return new ActiveFaults(new Random(1), NAMES, [
+    { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 5 } },
+  ]);
 }
 
 describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the %s strategy', (strategy) => {
@@ -82,7 +87,7 @@ describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the
           const network = openNetwork(strategy, topology);
           await publishEvery(network, 1_000, messageCount);
           await wait(network, delayMs);
-          expect(await restartAndPublish(network), `${topology}, ${delayMs} ms`).toBe(messageCount + 1);
+          expect(await restartAndPublish(network, 0), `${topology}, ${delayMs} ms`).toBe(messageCount + 1);
           await network.close();
         }
     },
@@ -99,11 +104,32 @@ describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the
           await wait(network, delayMs);
           // The node may reuse an ID that one of its neighbors has not received yet.
           const nextId = Math.min(...Array.from(network.neighbors(0), (neighbor) => network.nextId(neighbor, 'n0')));
-          expect(await restartAndPublish(network), `${topology}, ${delayMs} ms`).toBeGreaterThanOrEqual(nextId);
+          expect(await restartAndPublish(network, 0), `${topology}, ${delayMs} ms`).toBeGreaterThanOrEqual(nextId);
           await network.close();
         }
     },
   );
+});
+
+describe('a node outside a cluster', () => {
+  test('does not reuse the ID of a recent message that its nearest neighbor has missed', async () => {
+    for (const delayMs of RESTART_DELAYS_MS) {
+      const faults = createFaults();
+      const network = openNetwork('tree', 'line', faults);
+      const linkTo = (name: string) => ({ links: 'between', groups: [['n1'], [name]] }) as const;
+      faults.add({ on: linkTo('n0'), fault: { kind: 'delay', distribution: 'constant', ms: 30 } });
+      await wait(network, 1_000);
+      // This rumor makes n1 a next hop of n2, so n2 sends the first checkpoint after the restart.
+      await network.publish(0, 'relayed');
+      await wait(network, 30);
+      const cut = faults.add({ on: linkTo('n2'), fault: { kind: 'loss', probability: 1 } });
+      await network.publish(1, 'missed by n2');
+      await wait(network, delayMs);
+      faults.remove(cut);
+      expect(await restartAndPublish(network, 1), `${delayMs} ms`).toBe(2);
+      await network.close();
+    }
+  });
 });
 
 describe('two nodes with the same name', () => {

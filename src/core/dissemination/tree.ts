@@ -361,9 +361,11 @@ export class Tree implements Dissemination, StatusPolicy {
    * docs/reference/protocol.md). The rumor is then not sent in reply to the peer's Status. The peer receives a tree
    * entry instead, so that it can request the rumor if necessary.
    */
-  isServed(origin: Origin, peer: Peer): boolean {
+  isServed(origin: Origin, peer: Peer, mayAwaitIds = false): boolean {
     const branch = this.branches[origin.slot];
     if (branch === undefined || branch.ageAt(this.parts.context.now) >= MAX_TRANSIT_TIME_MS) return false;
+    // A restarted publisher asks only one neighbor for its own rumors, and that neighbor may have missed the latest.
+    if (mayAwaitIds && peer === branch.publisher) return false;
     this.announcements.add(this.linkTo(peer) as TreeLink, origin.name, false);
     return true;
   }

@@ -118,8 +118,10 @@ export interface GapFilter {
   /**
    * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
    * are not sent in reply to the Status.
+   *
+   * @param mayAwaitIds Whether the Status is empty and the peer may be recovering its IDs after a restart (I5).
    */
-  isServed(origin: Origin, peer: Peer): boolean;
+  isServed(origin: Origin, peer: Peer, mayAwaitIds?: boolean): boolean;
 }
 
 /** The rumors from a peer that this node has not acknowledged yet. */

@@ -229,7 +229,7 @@ export class PeersterLink extends Link implements Timer {
     if (hasLostRumors || (mayAwaitIds && this.traffic?.unanswered[0])) this.recover(this.parts.context.now);
     if (behind.length === 0) return false;
     const isLarge = isValidated && this.exceedsWindow(behind);
-    const gaps = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer));
+    const gaps = behind.filter(({ origin }) => !filter?.isServed(origin, this.peer, mayAwaitIds));
     for (const gap of isValidated ? gaps : gaps.slice(0, MAX_UNVALIDATED_GAPS)) {
       const { origin, from } = gap;
       this.nextIds[origin.slot] = from;
