@@ -119,7 +119,7 @@ describe('a node outside a cluster', () => {
       const linkTo = (name: string) => ({ links: 'between', groups: [['n1'], [name]] }) as const;
       faults.add({ on: linkTo('n0'), fault: { kind: 'delay', distribution: 'constant', ms: 30 } });
       await wait(network, 1_000);
-      // This rumor makes n1 a next hop of n2, so n2 sends the first checkpoint after the restart.
+      // This rumor makes n2 route to n0 through n1, so n2 sends the first checkpoint after the restart.
       await network.publish(0, 'relayed');
       await wait(network, 30);
       const cut = faults.add({ on: linkTo('n2'), fault: { kind: 'loss', probability: 1 } });

@@ -345,7 +345,7 @@ describe('expandGeneratedEvents', () => {
     { tags: ['slow'] },
     async (shape) => {
       const scenario = read(`${shape}${SHARED}`);
-      // With some other seeds, the expansion reorders two events of the same millisecond, which changes the digest.
+      // With some other seeds, the expanded scenario reorders two events of one millisecond, which changes the digest.
       const seed = 8;
       const explicit = await expandGeneratedEvents(scenario, { seed, invariants: false });
       expect(explicit).toMatchObject({ seed, churn: [], mobility: undefined });
