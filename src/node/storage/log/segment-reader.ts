@@ -7,7 +7,10 @@ import type { Selector } from '../../../core/rumors/log-selection.js';
 import type { Catalog, OriginExtent, SegmentSummary } from './catalog.js';
 import type { SegmentIndex } from './segment-index.js';
 
-/** Number of decoded entries that readers share, and the maximum size of each. Together, they take up to 2 MiB. */
+/**
+ * Number of decoded entries that readers share, and the maximum size of each. The entries take up to 2 MiB. An entry
+ * that was sent to a peer can also keep a slab of 16 KiB alive (see wire/slab.ts), which adds up to 8 MiB.
+ */
 const DECODED_ENTRIES = 512;
 const MAX_DECODED_BYTES = 4_096;
 
