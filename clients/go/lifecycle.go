@@ -119,7 +119,7 @@ func (p *nodeProcess) restart(ctx context.Context) error {
 	}
 	p.process.Kill()
 	p.process.Stop() // Releases the pipe to the old process.
-	process, _, err := program.Start(ctx, Version, nodeEnvironment, p.args...)
+	process, _, err := program.Start(ctx, Version, p.args...)
 	if err != nil {
 		return notStarted(err)
 	}

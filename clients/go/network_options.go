@@ -94,8 +94,8 @@ func WithLinks(links [][2]string) NetworkOption {
 // WithFile creates the network that the YAML file at path describes. List the files that the network file refers to in
 // referencedFiles, with their paths as written there.
 //
-// [WithEngine], [WithSeed], [WithStrategy] and [WithCluster] override the file. Other options that describe the nodes or
-// links cannot be combined with a file.
+// [WithEngine], [WithSeed], [WithStrategy], [WithCourse] and [WithCluster] override the file. Other options that
+// describe the nodes or links cannot be combined with a file.
 func WithFile(path string, referencedFiles ...string) NetworkOption {
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -144,7 +144,13 @@ func WithStrategy(strategy string) NetworkOption {
 
 func isCustomStrategy(strategy string) bool { return strings.ContainsAny(strategy, `./\`) }
 
-// WithCluster puts all nodes in the named cluster. Without a cluster, the nodes are compatible with the EPFL course.
+// WithCourse selects the course mode, in which the nodes use the packets of the EPFL course (CS-438) and mongering. A
+// restart can then lose messages (docs/concepts/course-mode.md). External programs and simple mode imply this option.
+func WithCourse() NetworkOption {
+	return creationOption(func(r *npb.CreateNetworkRequest) { r.Course = true })
+}
+
+// WithCluster puts all nodes in the named cluster.
 func WithCluster(name string) NetworkOption {
 	return creationOption(func(r *npb.CreateNetworkRequest) { r.Cluster = name })
 }

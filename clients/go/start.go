@@ -13,16 +13,13 @@ import (
 	"github.com/peerster/peerster/clients/go/internal/program"
 )
 
-// nodeEnvironment contains the default environment variables for nodes that StartNode starts.
-var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
-
 // StartNode starts a standalone node in a new process, on free ports of 127.0.0.1, and waits until the node is ready.
 // [Node.Close] stops the node. The node also exits when the calling process exits.
 //
 // The flags are passed to "peerster node", for example "--data=alice-data" for persistent storage, or "--join=ADDRESS",
 // "--cluster-key=FILE" and "--tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
-// a seed. The default dissemination strategy is tree. Relative paths, including the default _SharedFiles and _Downloads
-// directories, are resolved against the working directory.
+// a seed. The flag "--course" selects the course mode. Relative paths, including the default _SharedFiles and
+// _Downloads directories, are resolved against the working directory.
 //
 // StartNode fails with reason NOT_STARTED if the program is missing, does not have version [Version], exits, or is not
 // ready within 20 seconds. The error includes the program's output.
@@ -33,7 +30,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		return nil, err
 	}
 	args := append([]string{"node", "--name=" + name, "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"}, flags...)
-	process, ready, err := program.Start(ctx, Version, nodeEnvironment, args...)
+	process, ready, err := program.Start(ctx, Version, args...)
 	if err != nil {
 		return nil, notStarted(err)
 	}

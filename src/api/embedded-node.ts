@@ -8,6 +8,7 @@ import type { VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
+import { toModeOptions } from '../core/protocol/cluster.js';
 import {
   ATTRIBUTE_NAMES,
   type AttributeName,
@@ -22,7 +23,7 @@ import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import { checkPlainText, clusterRequiredError, validateAttribute } from '../core/protocol/validation.js';
+import { checkPlainText, plainTextRequiredError, validateAttribute } from '../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { withBackpressure } from '../node/control/backpressure.js';
@@ -225,7 +226,7 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /** Name of the node's cluster. Undefined if the node belongs to no cluster. */
   get cluster(): string | undefined {
-    return this.udp.query((node) => node.cluster);
+    return this.udp.query((node) => toModeOptions(node.cluster).cluster);
   }
 
   /** The address at which peers reach the node, as `ip:port`. */
@@ -262,7 +263,7 @@ export class EmbeddedNode implements AsyncDisposable {
         this.udp.command(({ services }) => services.sendBestEffort(content, message.destination));
         return this.toMessage(toBestEffortEntry(message, undefined, this.udp.clock.now()));
       }
-      if (this.cluster === undefined) checkPlainText(content);
+      if (this.udp.query((node) => node.cluster === undefined)) checkPlainText(content);
       await this.udp.ready();
       if (destination !== undefined) await awaitRoute(this.udp, { content, destination });
       const publish = (): VisibleEntry =>
@@ -303,7 +304,7 @@ export class EmbeddedNode implements AsyncDisposable {
     const { log, cluster } = this.udp.query((node) => node);
     if (topic !== '')
       withPublicErrors(() => {
-        if (cluster === undefined) throw clusterRequiredError();
+        if (cluster === undefined) throw plainTextRequiredError();
         validateAttribute('topic', topic);
       });
     return this.follow(from === 'now' ? log.end + 1 : from, Number.POSITIVE_INFINITY, topic || undefined, signal);

@@ -43,7 +43,7 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     return this.control.info.incarnation;
   }
 
-  get isInCluster(): boolean {
+  get supportsTopics(): boolean {
     return this.control.query((node) => node.cluster !== undefined);
   }
 

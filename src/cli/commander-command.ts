@@ -43,6 +43,14 @@ export function withAlias(alias: string, option: Option): Option {
   return option;
 }
 
+/** The aliases that appear on each parser's command line. Commander does not record how an option was spelled. */
+const usedAliases = new WeakMap<Parser, readonly string[]>();
+
+/** Returns whether the parsed command line spells an option with `alias`, with one dash or two. */
+export function isAliasUsed(parser: Parser, alias: string): boolean {
+  return usedAliases.get(parser)?.includes(alias) === true;
+}
+
 /**
  * Creates a command from a commander parser and its subcommands. Actions report failure by throwing.
  *
@@ -122,6 +130,8 @@ function normalizeDashes(parser: Parser, argv: readonly string[]): string[] {
     const [name = '', value] = word.split(/=(.*)/s);
     const option = findOption(parser, name);
     if (option !== undefined) {
+      if (name.replace(/^--/, '-') === option.short)
+        usedAliases.set(parser, [...(usedAliases.get(parser) ?? []), option.short]);
       words[i] = `${documentedName(option)}${word.slice(name.length)}`;
       if (!option.required && !option.optional) booleans.set(i, option);
       else if (option.required && value === undefined) checkSeparateValue(option, words[++i] ?? '');

@@ -28,6 +28,7 @@ import { ClusterMode } from './modes/cluster-mode.js';
 import { CourseMode } from './modes/course-mode.js';
 import type { Peers } from './peers/peers.js';
 import { type PeerInfo } from './peers/peers.js';
+import { isNamedCluster } from './protocol/cluster.js';
 import { type Content, createContent } from './protocol/content.js';
 import type { Context, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
@@ -443,7 +444,7 @@ export class Node {
     return this.parts.origin;
   }
 
-  /** Name of the node's cluster, or undefined if the node is compatible with the EPFL course. */
+  /** Name of the node's cluster: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. */
   get cluster(): string | undefined {
     return this.parts.mode.cluster;
   }
@@ -491,12 +492,12 @@ export class Node {
   }
 
   /**
-   * The largest number of neighbors that the node can expect without a change to its configuration. In a cluster
+   * The largest number of neighbors that the node can expect without a change to its configuration. In a named cluster
    * without membership, the number is Infinity, because any node may yet add this node as a peer.
    */
   get maxNeighborCount(): number {
     const { peers, settings } = this.parts;
-    if (this.cluster === undefined) return peers.count;
+    if (!isNamedCluster(this.cluster)) return peers.count;
     return this.membership === undefined ? Number.POSITIVE_INFINITY : Math.max(peers.count, settings.maxNeighbors);
   }
 

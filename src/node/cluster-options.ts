@@ -1,15 +1,20 @@
-// The defaults that connect the cluster name, the cluster key and membership. The library and `peerster node` share them.
+// Derives a node's mode, cluster name and membership from its options. The library and `peerster node` share the rules.
 
+import { PLAIN_CLUSTER } from '../core/protocol/cluster.js';
 import { invalidSetting } from '../core/protocol/errors.js';
-import { DEFAULT_CLUSTER } from './option-checks.js';
+import { courseRequiredError, DEFAULT_CLUSTER, validateClusterName } from './option-checks.js';
 
-/** The options that determine how a node takes part in a cluster. See docs/guides/run-a-cluster.md. */
+/** The options that determine which other nodes a node can gossip with. See docs/concepts/clusters.md. */
 export interface ClusterOptions {
   /**
+   * Whether the node uses the packets of the EPFL course (CS-438), with mongering as the default strategy. A restart can
+   * then lose messages; see docs/concepts/course-mode.md. Simple mode and `extensions: false` imply this option, and it
+   * cannot be combined with the cluster options. Defaults to false.
+   */
+  readonly course?: boolean | undefined;
+  /**
    * Name of the cluster to join: 1 to 32 ASCII letters, digits, `.`, `_` or `-`. The node then gossips only with nodes
-   * that have the same cluster name, and gives the stronger guarantees in docs/concepts/clusters.md. Defaults to
-   * `default` if `join` or `clusterKey` is set. Otherwise, the node belongs to no cluster and is compatible with the
-   * EPFL course (CS-438).
+   * that have the same cluster name. Defaults to `default` if `join` or `clusterKey` is set, and to no name otherwise.
    */
   readonly cluster?: string | undefined;
   /**
@@ -31,21 +36,43 @@ export interface ClusterOptions {
   readonly tags?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Returns the node's cluster name and whether it runs membership. Throws INVALID_SETTING if the options conflict. */
+/** Returns the name of the cluster that the options ask for, or undefined if they ask for none. */
+export function findClusterName({ cluster, join = [], clusterKey }: ClusterOptions): string | undefined {
+  return cluster ?? (join.length > 0 || clusterKey !== undefined ? DEFAULT_CLUSTER : undefined);
+}
+
+/**
+ * Returns whether a node runs membership, and its internal cluster name, which is `PLAIN_CLUSTER` by default and
+ * undefined in the course mode.
+ *
+ * @param courseFeature The result of `findCourseFeature` for the node.
+ * @throws PeersterError with code INVALID_SETTING if the cluster name is invalid or the options conflict.
+ */
 export function resolveClusterOptions(
-  { cluster: named, join = [], clusterKey, membership: requested, tags = {} }: ClusterOptions,
+  options: ClusterOptions,
   hasPeers: boolean,
+  courseFeature: string | undefined,
 ): { readonly cluster: string | undefined; readonly membership: boolean } {
+  const { course = false, join = [], tags = {} } = options;
+  const name = findClusterName(options);
   const hasSeeds = join.length > 0;
-  const cluster = named ?? (hasSeeds || clusterKey !== undefined ? DEFAULT_CLUSTER : undefined);
-  const membership = requested ?? (hasSeeds || (cluster !== undefined && !hasPeers));
-  if (membership && cluster === undefined)
-    throw invalidSetting('--membership requires a cluster; add --cluster=NAME, --cluster-key=FILE or --join=HOST:PORT');
+  const membership = options.membership ?? (hasSeeds || (name !== undefined && !hasPeers));
+  if (course && (name !== undefined || membership))
+    throw invalidSetting(
+      '--course cannot be combined with --join, --membership, --cluster or --cluster-key, because course nodes cannot join a cluster; remove --course or those options',
+    );
+  if (membership && name === undefined) throw invalidSetting(`--membership requires a cluster; add ${JOIN_ADVICE}`);
   if (!membership && hasSeeds)
     throw invalidSetting('--join cannot be combined with --membership=false; use --peers for fixed neighbors');
   if (!membership && Object.keys(tags).length > 0)
     throw invalidSetting(
-      `--tag requires membership; add --join=HOST:PORT, or ${cluster === undefined ? '--cluster=NAME and ' : ''}--membership`,
+      `--tag requires membership; add ${name === undefined ? JOIN_ADVICE : '--join=HOST:PORT, or --membership'}`,
     );
-  return { cluster, membership };
+  if (name === undefined)
+    return { cluster: course || courseFeature !== undefined ? undefined : PLAIN_CLUSTER, membership };
+  validateClusterName(name);
+  if (courseFeature !== undefined) throw courseRequiredError(courseFeature, name);
+  return { cluster: name, membership };
 }
+
+const JOIN_ADVICE = '--join=HOST:PORT (the first member uses its own gossip address)';

@@ -2,8 +2,8 @@
 // runs these checks too, so this file must not use Node.js modules.
 
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../core/dissemination/built-in-strategies.js';
-import { CLUSTER_NAME_PATTERN, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
-import { invalidRequest, invalidSetting } from '../core/protocol/errors.js';
+import { CLUSTER_NAME_PATTERN, isNamedCluster, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
+import { invalidRequest, invalidSetting, type PeersterError } from '../core/protocol/errors.js';
 import type { Settings } from '../core/protocol/settings.js';
 import {
   SETTING_DEFINITIONS,
@@ -19,30 +19,35 @@ export const DEFAULT_CLUSTER = 'default';
 
 /** Returns `name` if it is a valid cluster name, and throws INVALID_SETTING otherwise. */
 export function validateClusterName(name: string): string {
-  if (typeof name === 'string' && CLUSTER_NAME_PATTERN.test(name)) return name;
+  if (typeof name === 'string' && isNamedCluster(name) && CLUSTER_NAME_PATTERN.test(name)) return name;
   throw invalidSetting(
     `invalid cluster name ${JSON.stringify(name).slice(0, 80)}: must be 1 to ${MAX_CLUSTER_NAME_BYTES} ASCII letters, digits, ".", "_" or "-", starting with a letter or digit`,
   );
 }
 
-/**
- * Throws INVALID_SETTING if a node with this configuration cannot be a member of `cluster`. Does nothing if `cluster`
- * is undefined.
- */
+/** Returns the name of a node's option that works only in the course mode, or undefined if the node has none. */
+export function findCourseFeature({ extensions }: Partial<Settings>, isSimple: boolean): string | undefined {
+  if (isSimple) return 'simple mode';
+  return extensions === false ? 'extensions=false' : undefined;
+}
+
+/** Returns the INVALID_SETTING error for a feature of the course mode in a cluster or in a network of plain nodes. */
+export function courseRequiredError(feature: string, cluster: string): PeersterError {
+  return invalidSetting(
+    isNamedCluster(cluster)
+      ? `${feature} is not supported in cluster "${cluster}" because it requires the course mode; remove it or the cluster options`
+      : `${feature} requires the course mode; create the network with the "course" option (--course)`,
+  );
+}
+
+/** Throws INVALID_SETTING if this configuration requires the course mode but `cluster` is defined. */
 export function validateClusterMember(
   cluster: string | undefined,
-  { extensions }: Partial<Settings>,
+  changes: Partial<Settings>,
   isSimple: boolean,
 ): void {
-  if (cluster === undefined) return;
-  if (isSimple)
-    throw invalidSetting(
-      `simple mode is not supported in cluster "${cluster}" because simple messages are not replicated; use another strategy or remove the cluster name`,
-    );
-  if (extensions === false)
-    throw invalidSetting(
-      `extensions=false is not supported in cluster "${cluster}" because clusters rely on the protocol extensions; remove the setting or the cluster name`,
-    );
+  const feature = findCourseFeature(changes, isSimple);
+  if (cluster !== undefined && feature !== undefined) throw courseRequiredError(feature, cluster);
 }
 
 /**

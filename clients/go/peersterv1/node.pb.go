@@ -1451,8 +1451,11 @@ type Node struct {
 	OldestOffset uint64 `protobuf:"varint,11,opt,name=oldest_offset,json=oldestOffset,proto3" json:"oldest_offset,omitempty"`
 	// The node's storage configuration. Unset if the node keeps its messages only in memory.
 	Storage *NodeStorage `protobuf:"bytes,12,opt,name=storage,proto3" json:"storage,omitempty"`
-	// The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course.
+	// The name of the node's cluster. Empty if the node was started without cluster options.
 	Cluster string `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// Whether the node is in the course mode, in which it uses the packets of the EPFL course (CS-438). That mode has no
+	// epochs, topics or binary payloads. See docs/concepts/course-mode.md.
+	Course bool `protobuf:"varint,28,opt,name=course,proto3" json:"course,omitempty"`
 	// The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
 	// is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
 	Stalls []*ReplicationStall `protobuf:"bytes,21,rep,name=stalls,proto3" json:"stalls,omitempty"`
@@ -1592,6 +1595,13 @@ func (x *Node) GetCluster() string {
 		return x.Cluster
 	}
 	return ""
+}
+
+func (x *Node) GetCourse() bool {
+	if x != nil {
+		return x.Course
+	}
+	return false
 }
 
 func (x *Node) GetStalls() []*ReplicationStall {
@@ -6853,7 +6863,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eGetNodeRequest\"N\n" +
 	"\x0fGetNodeResponse\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xaf\x06\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xc7\x06\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -6870,7 +6880,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	" \x01(\tR\vresumeToken\x12#\n" +
 	"\roldest_offset\x18\v \x01(\x04R\foldestOffset\x122\n" +
 	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12\x18\n" +
-	"\acluster\x18\x14 \x01(\tR\acluster\x125\n" +
+	"\acluster\x18\x14 \x01(\tR\acluster\x12\x16\n" +
+	"\x06course\x18\x1c \x01(\bR\x06course\x125\n" +
 	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\x12>\n" +
 	"\n" +
 	"membership\x18\x16 \x01(\v2\x1e.peerster.v1.MembershipSummaryR\n" +

@@ -753,8 +753,10 @@ type Network struct {
 	// The default dissemination strategy of the network's nodes: `tree`, `mongering`, `simple`, or the path of a custom
 	// strategy.
 	Strategy string `protobuf:"bytes,13,opt,name=strategy,proto3" json:"strategy,omitempty"`
-	// The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course.
+	// The name of the cluster that all nodes belong to. Empty if the network was created without cluster options.
 	Cluster string `protobuf:"bytes,14,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// Whether the nodes are in the course mode, because the network selects that mode or uses a feature that implies it.
+	Course bool `protobuf:"varint,18,opt,name=course,proto3" json:"course,omitempty"`
 	// The names of the seeds, if the network is a self-organizing cluster.
 	Join []string `protobuf:"bytes,15,rep,name=join,proto3" json:"join,omitempty"`
 	// True if the nodes keep member lists and detect failures.
@@ -891,6 +893,13 @@ func (x *Network) GetCluster() string {
 		return x.Cluster
 	}
 	return ""
+}
+
+func (x *Network) GetCourse() bool {
+	if x != nil {
+		return x.Course
+	}
+	return false
 }
 
 func (x *Network) GetJoin() []string {
@@ -2493,8 +2502,8 @@ type CreateNetworkRequest struct {
 	Settings map[string]float64 `protobuf:"bytes,10,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
 	// docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
-	// `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
-	// started with `--allow-strategies`.
+	// `tree`, or `mongering` in the course mode. Custom strategies require a server that was started with
+	// `--allow-strategies`.
 	Strategy string `protobuf:"bytes,11,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// Optional. The baseline latency and packet loss of all links.
 	Links *LinkSettings `protobuf:"bytes,12,opt,name=links,proto3" json:"links,omitempty"`
@@ -2525,9 +2534,13 @@ type CreateNetworkRequest struct {
 	// temporary network is not listed by ListNetworks and must always be addressed by name.
 	Temporary bool `protobuf:"varint,20,opt,name=temporary,proto3" json:"temporary,omitempty"`
 	// Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
-	// digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
-	// are compatible with the EPFL course.
+	// digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`.
 	Cluster string `protobuf:"bytes,21,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// Optional. Whether the nodes use the packets of the EPFL course (CS-438), with `mongering` as the default strategy. A
+	// restart can then lose messages (see docs/concepts/course-mode.md). External programs, simple mode and `extensions=0`
+	// in this request imply the course mode. Set the field to add such nodes later. Cannot be combined with `cluster`,
+	// `join`, `membership` or `encrypted`.
+	Course bool `protobuf:"varint,29,opt,name=course,proto3" json:"course,omitempty"`
 	// Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
 	// and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
 	// remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
@@ -2747,6 +2760,13 @@ func (x *CreateNetworkRequest) GetCluster() string {
 	return ""
 }
 
+func (x *CreateNetworkRequest) GetCourse() bool {
+	if x != nil {
+		return x.Course
+	}
+	return false
+}
+
 func (x *CreateNetworkRequest) GetJoin() []string {
 	if x != nil {
 		return x.Join
@@ -2818,8 +2838,8 @@ type CreateNetworkRequest_Graphml struct {
 
 type CreateNetworkRequest_NetworkFile struct {
 	// The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
-	// `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links`,
-	// `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
+	// `seed`, `strategy`, `course` and `cluster` override the values in the file. The `names`, `nodes`, `settings`,
+	// `links`, `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
 	// start after its warm-up period.
 	NetworkFile string `protobuf:"bytes,7,opt,name=network_file,json=networkFile,proto3,oneof"`
 }
@@ -10974,7 +10994,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xd4\x04\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xec\x04\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -10993,7 +11013,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05speed\x18\v \x01(\x01R\x05speed\x12\x18\n" +
 	"\afailure\x18\f \x01(\tR\afailure\x12\x1a\n" +
 	"\bstrategy\x18\r \x01(\tR\bstrategy\x12\x18\n" +
-	"\acluster\x18\x0e \x01(\tR\acluster\x12\x12\n" +
+	"\acluster\x18\x0e \x01(\tR\acluster\x12\x16\n" +
+	"\x06course\x18\x12 \x01(\bR\x06course\x12\x12\n" +
 	"\x04join\x18\x0f \x03(\tR\x04join\x12\x1e\n" +
 	"\n" +
 	"membership\x18\x10 \x01(\bR\n" +
@@ -11113,8 +11134,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xf8\n" +
-	"\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x90\v\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -11137,7 +11157,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\battached\x18\x12 \x03(\v2\x1e.peerster.v1alpha.AttachedNodeR\battached\x12#\n" +
 	"\ropen_existing\x18\x13 \x01(\bR\fopenExisting\x12\x1c\n" +
 	"\ttemporary\x18\x14 \x01(\bR\ttemporary\x12\x18\n" +
-	"\acluster\x18\x15 \x01(\tR\acluster\x12\x12\n" +
+	"\acluster\x18\x15 \x01(\tR\acluster\x12\x16\n" +
+	"\x06course\x18\x1d \x01(\bR\x06course\x12\x12\n" +
 	"\x04join\x18\x16 \x03(\tR\x04join\x12\x1e\n" +
 	"\n" +
 	"membership\x18\x17 \x01(\bR\n" +

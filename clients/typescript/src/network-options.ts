@@ -43,7 +43,17 @@ const REPLACED_BY_FILE = [
   'loss',
   'external',
 ] as const;
-const ALLOWED_WITH_FILE = ['file', 'files', 'engine', 'seed', 'strategy', 'cluster', 'maxOutputLines', 'storage'];
+const ALLOWED_WITH_FILE = [
+  'file',
+  'files',
+  'engine',
+  'seed',
+  'strategy',
+  'course',
+  'cluster',
+  'maxOutputLines',
+  'storage',
+];
 
 /**
  * Describes a network to create. The default is an emulated ring of five nodes. Paths are relative to the current
@@ -70,13 +80,18 @@ export interface NetworkOptions {
   readonly engine?: EngineName | undefined;
   /**
    * Dissemination strategy. A custom strategy requires a server that was started with `--allow-strategies`. Default:
-   * the network file's strategy, `mongering` if there are external nodes, and `tree` otherwise.
+   * the network file's strategy, `mongering` in the course mode, and `tree` otherwise.
    */
   readonly strategy?: StrategyNameOrPath | undefined;
   /** Seed for all randomness, at most 2^53 - 1. The same seed reproduces an emulated run. Default: a random seed. */
   readonly seed?: number | bigint | undefined;
   /** Protocol settings by name, in the units listed in docs/reference/settings.md. */
   readonly settings?: Readonly<Record<string, number>>;
+  /**
+   * Whether the nodes use the packets of the EPFL course (CS-438), and mongering by default. A restart can then lose
+   * messages (docs/concepts/course-mode.md). External nodes and simple mode imply this option.
+   */
+  readonly course?: boolean;
   /** Name of the cluster that all nodes belong to (docs/concepts/clusters.md). */
   readonly cluster?: string;
   /** Seeds of a self-organizing cluster, for example `['n1']`. */

@@ -4,7 +4,7 @@ import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { NO_ATTRIBUTES } from '../../core/protocol/content.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { clusterRequiredError, validateAttribute } from '../../core/protocol/validation.js';
+import { plainTextRequiredError, validateAttribute } from '../../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import { type EntryFilter, NO_POSITION, type VisibleEntry } from '../../node/log-reader.js';
@@ -55,7 +55,7 @@ export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {
  * Converts the filter of a request. Throws INVALID_REQUEST if the kind or the topic is invalid or if the criteria
  * contradict each other, and INVALID_STATE for a topic outside a cluster.
  */
-export function toEntryFilter(filter: MessageFilter | undefined, isInCluster: boolean): EntryFilter {
+export function toEntryFilter(filter: MessageFilter | undefined, supportsTopics: boolean): EntryFilter {
   const {
     origin = '',
     conversation = '',
@@ -68,7 +68,7 @@ export function toEntryFilter(filter: MessageFilter | undefined, isInCluster: bo
       'filter.conversation applies only to private messages; leave filter.kind unset, or set it to 3 (private)',
     );
   if (topic !== '') {
-    if (!isInCluster) throw clusterRequiredError();
+    if (!supportsTopics) throw plainTextRequiredError();
     validateAttribute('topic', topic);
     if (conversation !== '' || kind === 'private' || kind === 'simple')
       throw invalidRequest('only rumors have topics; remove the topic or the filter for private or simple messages');

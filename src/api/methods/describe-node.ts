@@ -3,6 +3,7 @@
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { toModeOptions } from '../../core/protocol/cluster.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings, settingUnit } from '../../core/protocol/settings.js';
 import {
@@ -30,7 +31,8 @@ export function describeNode(control: NodeControl, version: string): Node {
   return {
     ...getNodeIdentity(control),
     version,
-    cluster: cluster ?? '',
+    cluster: toModeOptions(cluster).cluster ?? '',
+    course: cluster === undefined,
     strategy: strategyName,
     settings: describeSettings(settings),
     startTime: toTimestamp(control.info.startTime),

@@ -109,7 +109,7 @@ async function listPage(
 ): Promise<ListMessagesResponse> {
   const { log, incarnation, resumeTokenAt } = context;
   const { newestFirst: isBackward, pageToken } = request;
-  const filter = toEntryFilter(request.filter, context.isInCluster);
+  const filter = toEntryFilter(request.filter, context.supportsTopics);
   const query = { filter, isBackward, messages: resolvePageSize(request, PAGE_LIMITS), bytes: LIMITS.pageBytes };
   const resumed = pageToken === '' ? undefined : await startAfter(context, request, filter, signal);
   const newest = resumed ?? log.end - 1;
@@ -158,7 +158,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
   const { signal } = call;
   const interval = progressInterval(request);
   const { log } = context;
-  const filter = toEntryFilter(request.filter, context.isInCluster);
+  const filter = toEntryFilter(request.filter, context.supportsTopics);
   const start =
     request.resumeToken === ''
       ? { position: request.fromBeginning ? log.oldest : log.end, logReset: false }

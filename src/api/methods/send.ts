@@ -9,6 +9,7 @@ import { rangeDigest } from '../../core/delivery/progress-reporter.js';
 import type { ReplicaRequest } from '../../core/delivery/progress-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node } from '../../core/node.js';
+import { isNamedCluster } from '../../core/protocol/cluster.js';
 import {
   type Content,
   contentKey,
@@ -93,7 +94,7 @@ export class MessageSender {
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { destination, requestId, minReplicas, timeout } = request;
-    const content = readContent(request, this.context.isInCluster);
+    const content = readContent(request, this.context.supportsTopics);
     const submission = { messages: [content], destination, requestId, minReplicas, timeout };
     return request.bestEffort ? this.sendBestEffort(content, submission) : this.submit(submission, call);
   }
@@ -113,7 +114,7 @@ export class MessageSender {
 
   /** Publishes all messages of a batch or none. Throws the errors of `send`, except for NO_ROUTE. */
   async sendBatch(request: BatchSendMessagesRequest, call: CallContext): Promise<BatchSendMessagesResponse> {
-    const messages = readBatch(request, this.context.isInCluster);
+    const messages = readBatch(request, this.context.supportsTopics);
     const { requestId, minReplicas, timeout } = request;
     const submission = { messages, destination: '', requestId, minReplicas, timeout };
     const { origin, epoch, id, resumeToken } = await this.submit(submission, call);
@@ -133,7 +134,7 @@ export class MessageSender {
     if (!this.responses.has(requestId)) {
       // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
       // reuse an ID, and a course node that has the older message with that ID would be counted as a replica.
-      // In a cluster, also wait for enough neighbors, so that a call that fails for lack of them publishes nothing.
+      // In a named cluster, also wait for enough neighbors, so that a call that fails for lack of them publishes nothing.
       const isReady = (node: Node): boolean => node.areIdsFinal && !lacksNeighbors(node, minReplicas);
       if (!this.context.control.query(isReady)) await this.awaitReplicas(undefined, minReplicas, isReady, wait);
     }
@@ -264,13 +265,13 @@ export class MessageSender {
  * Returns the message of a SendMessage request. Throws INVALID_REQUEST if its fields are invalid or contradict each
  * other, INVALID_STATE if they require a cluster, and INVALID_TEXT or TEXT_TOO_LONG for an invalid payload.
  */
-export function readContent(request: SendMessageRequest, isInCluster: boolean): Content {
+export function readContent(request: SendMessageRequest, supportsTopics: boolean): Content {
   const { text, data, destination } = request;
   const content = createContent(
     data === undefined || (text !== '' && data.length === 0) ? text : data,
     pickAttributes(request),
   );
-  if (!isInCluster) checkPlainText(content);
+  if (!supportsTopics) checkPlainText(content);
   validateAttributes(content);
   if (text !== '' && content.payload !== text)
     throw invalidRequest('text and data are mutually exclusive; set only one of them');
@@ -280,7 +281,7 @@ export function readContent(request: SendMessageRequest, isInCluster: boolean): 
 }
 
 /** Returns the messages of a batch. Throws like `readContent`, also if the batch is empty or too large. */
-function readBatch(request: BatchSendMessagesRequest, isInCluster: boolean): readonly Content[] {
+function readBatch(request: BatchSendMessagesRequest, supportsTopics: boolean): readonly Content[] {
   const { texts, data } = request;
   const payloads = data.length > 0 ? data : texts;
   if (payloads.length === 0) throw invalidRequest('the batch is empty; texts must contain at least one message');
@@ -293,7 +294,7 @@ function readBatch(request: BatchSendMessagesRequest, isInCluster: boolean): rea
   const attributes = pickAttributes(request);
   const messages =
     data.length > 0 ? createBinaryContents(data, attributes) : texts.map((text) => createContent(text, attributes));
-  if (!isInCluster) checkPlainText(messages[0] as Content);
+  if (!supportsTopics) checkPlainText(messages[0] as Content);
   validateAttributes(messages[0] as Content);
   if (texts.length > 0 && data.length > 0)
     throw invalidRequest('texts and data are mutually exclusive; send text and binary messages in separate batches');
@@ -360,18 +361,17 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Pu
         `${term('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
     );
   if (minReplicas <= maxNeighborCount + 1) return;
-  const [neighborhood, remedy] =
-    cluster === undefined
-      ? ['its neighbors', 'add peers']
-      : [`at most ${maxNeighborCount} neighbors`, 'raise the minNeighbors and maxNeighbors settings'];
+  const [neighborhood, remedy] = isNamedCluster(cluster)
+    ? [`at most ${maxNeighborCount} neighbors`, 'raise the minNeighbors and maxNeighbors settings']
+    : ['its neighbors', 'add peers'];
   const buildMessage: ErrorMessageBuilder = (term) =>
     `${term('min_replicas')} is ${minReplicas}, but the maximum is ${maxNeighborCount + 1} (this node and ${neighborhood}); request fewer replicas, or ${remedy}`;
   throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(neighbors.length) });
 }
 
-/** Returns whether a node in a cluster has too few neighbors for `minReplicas` at the moment. */
+/** Returns whether a node in a named cluster has too few neighbors for `minReplicas` at the moment. */
 function lacksNeighbors({ cluster, neighbors }: Node, minReplicas: number): boolean {
-  return cluster !== undefined && neighbors.length + 1 < minReplicas;
+  return isNamedCluster(cluster) && neighbors.length + 1 < minReplicas;
 }
 
 function replicasUnavailableError({ neighbors, membership, settings }: Node, minReplicas: number): PeersterError {

@@ -120,7 +120,7 @@ function upParser(io: Io): Parser {
     .addOption(delayOption('100-300', '100-300; 0 with --once'))
     .addOption(lossOption())
     .addOption(seedOption())
-    .addOption(strategyOption().default('mongering', 'mongering, or tree with --join or --membership'))
+    .addOption(strategyOption(' (default: tree, or mongering in the course mode)'))
     .addOption(
       new Option(
         '--engine <name>',
@@ -132,7 +132,7 @@ function upParser(io: Io): Parser {
         'attach to the running nodes listed in this file; use --nodes to choose how many (see docs/guides/attached-nodes.md)',
       ),
     );
-  for (const option of clusterOptions({ strategy: 'tree' })) parser.addOption(option);
+  for (const option of clusterOptions()) parser.addOption(option);
   parser
     .optionsGroup('Port options:')
     .option(

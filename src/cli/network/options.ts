@@ -90,15 +90,16 @@ function parseStrategy(text: string): string {
   return isStrategyName(strategy) ? strategy : mapStrategyPath(strategy, resolve);
 }
 
-/** The options that enable membership and encryption for a network without a network file. */
+/** The options that select the course mode, membership or encryption for a network without a network file. */
 export interface ClusterFlags {
+  readonly course?: boolean;
   readonly join?: readonly string[];
   readonly membership?: boolean;
   readonly encrypted?: boolean;
 }
 
-/** Creates the options of `ClusterFlags`. `implied` has the other option values that membership implies. */
-export function clusterOptions(implied: object = {}): Option[] {
+/** Creates the options of `ClusterFlags`. */
+export function clusterOptions(): Option[] {
   return [
     new Option(
       '--join <seeds>',
@@ -108,10 +109,13 @@ export function clusterOptions(implied: object = {}): Option[] {
         ...(previous ?? []),
         ...text.split(',').map((name) => name.trim()),
       ])
-      .conflicts('topology')
-      .implies(implied),
-    new Option('--membership', 'keep member lists and detect failures over the links of the topology').implies(implied),
+      .conflicts('topology'),
+    new Option('--membership', 'keep member lists and detect failures over the links of the topology'),
     new Option('--encrypted', 'encrypt all datagrams with a cluster key'),
+    new Option(
+      '--course',
+      "use the EPFL course's packets and mongering; implied by external nodes and by the simple strategy",
+    ).conflicts(['join', 'membership', 'encrypted', 'cluster']),
   ];
 }
 

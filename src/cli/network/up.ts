@@ -158,7 +158,7 @@ export interface UpFlags extends ProgramFlags, ClusterFlags {
   readonly loss: number;
   readonly seed?: number;
   /** Name of a built-in strategy, or the absolute path of a custom strategy module. */
-  readonly strategy: string;
+  readonly strategy?: string;
   /** Port of the network API, or 0 for a free port. If unset, the default port is preferred. */
   readonly port?: number;
   /** UIPort of the first node, or 0 for free ports. If unset, the default ports are preferred. */

@@ -105,10 +105,7 @@ interface FilterFlags {
   readonly topic?: string;
 }
 
-const TOPIC_FILTER_OPTION = [
-  '--topic <topic>',
-  'show only messages with this topic, and gaps (requires a cluster)',
-] as const;
+const TOPIC_FILTER_OPTION = ['--topic <topic>', 'show only messages with this topic, and gaps'] as const;
 
 const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind').choices([
   'rumor',
@@ -208,11 +205,11 @@ export const sendCommand = commanderCommand((io) =>
     )
     .option('--to <node>', 'send a private message to this node')
     .option('--best-effort', 'with --to, send the message once and without storing it, like a datagram')
-    .addOption(new Option('--topic <topic>', 'publish under this topic (requires a cluster)').conflicts('to'))
+    .addOption(new Option('--topic <topic>', 'publish under this topic').conflicts('to'))
     .addOption(
       new Option(
         '--file <path>',
-        'send the bytes of this file, or of standard input for -, instead of a text (requires a cluster)',
+        'send the bytes of this file, or of standard input for -, instead of a text',
       ).conflicts('lines'),
     )
     .option(

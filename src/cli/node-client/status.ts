@@ -107,7 +107,7 @@ function formatSummary(status: NodeStatus): string {
   const { storage } = info;
   const rows: readonly (readonly [label: string, value: string])[] = [
     ['Name', info.name],
-    ['Cluster', info.cluster || 'none (compatible with the EPFL course)'],
+    info.cluster === '' ? ['Mode', info.course ? 'course' : 'default'] : ['Cluster', info.cluster],
     ...describeCluster(info),
     ['Version', info.version],
     ['Gossip address', info.gossipAddress],

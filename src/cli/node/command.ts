@@ -254,7 +254,7 @@ class NodeRunner {
 
   /** Announces that the node is ready, with the startup log line and the output for -v and --ready. */
   private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
-    const { format, output, verbose, ready, logsStartup, strategy, cluster } = this.options;
+    const { format, output, verbose, ready, logsStartup, strategy, course, cluster } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
     const page = this.web?.url;
@@ -265,6 +265,7 @@ class NodeRunner {
         uiAddress,
         ...(page !== undefined && { webUrl: page }),
         ...(metrics !== undefined && { metricsUrl: metrics.url }),
+        mode: course ? 'course' : 'default',
         strategy,
         ...(cluster !== undefined && { cluster }),
       };

@@ -7,17 +7,13 @@ import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
-import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { toModeOptions } from '../../core/protocol/cluster.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { SETTING_NAMES, type Settings, type SettingValue } from '../../core/protocol/settings.js';
-import { resolveClusterOptions } from '../../node/cluster-options.js';
+import { findClusterName, resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
-import {
-  checkStrategyName,
-  validateClusterMember,
-  validateClusterName,
-  validateStrategySettings,
-} from '../../node/option-checks.js';
+import { checkStrategyName, findCourseFeature, validateStrategySettings } from '../../node/option-checks.js';
 import type { Retention } from '../../node/storage/log/retention.js';
 import { SYNC_MODES, type SyncMode } from '../../node/sync-mode.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
@@ -26,7 +22,14 @@ import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
-import { collectValues, hostParser, integerParser, optionalIntegerParser, withAlias } from '../commander-command.js';
+import {
+  collectValues,
+  hostParser,
+  integerParser,
+  isAliasUsed,
+  optionalIntegerParser,
+  withAlias,
+} from '../commander-command.js';
 import { UsageError, withUsageErrors } from '../io.js';
 import { parseTags } from '../tags.js';
 
@@ -72,13 +75,17 @@ const OPTION_GROUPS = {
     ),
     new Option(
       '--cluster <name>',
-      'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: "default" with --join or --cluster-key; otherwise no cluster, compatible with the EPFL course)',
+      'gossip only with nodes that have the same cluster name; see docs/concepts/clusters.md (default: "default" with --join or --cluster-key, otherwise none)',
     ),
   ],
   'Protocol options:': [
     new Option(
+      '--course',
+      "use the EPFL course's packets, mongering and printed lines; a restart can then lose messages (see docs/concepts/course-mode.md); implied by --simple, --set=extensions=false and the spelling -gossipAddr",
+    ),
+    new Option(
       '--strategy <strategy>',
-      'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md (default: tree with membership, otherwise mongering)',
+      'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md (default: tree, or mongering with --course)',
     ),
     new Option('--simple', 'broadcast every message to all peers, without rumor mongering; same as --strategy=simple'),
     withAlias(
@@ -98,7 +105,7 @@ const OPTION_GROUPS = {
       .default(0),
     new Option(
       '--set <name=value,…>',
-      'override protocol settings, for example coin=80%; can be repeated (see docs/reference/settings.md)',
+      'override protocol settings, for example ackTimeout=500ms; can be repeated (see docs/reference/settings.md)',
     ).argParser(collectValues),
   ],
   'API and web UI options:': [
@@ -166,7 +173,7 @@ const OPTION_GROUPS = {
   'Output and monitoring options:': [
     new Option(
       '--output <format>',
-      "format of the events on standard output; text is the EPFL course's format (default: text; with membership, text without the periodic status lines)",
+      "format of the events on standard output; text is the EPFL course's format (default: text, which includes the periodic status lines only with --course)",
     ).choices(['text', 'none']),
     new Option('--json', 'print events and logs as JSON, one object per line'),
     new Option(
@@ -199,7 +206,7 @@ const OPTION_GROUPS = {
 };
 
 const DESCRIPTION = [
-  "Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, …) and logs to standard error.",
+  "Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to standard output in the EPFL course's format (RUMOR, PEERS, MONGERING, …) and logs to standard error.",
   'Before it stops, the node hands over the messages that no remaining neighbor has, for at most 15 s (--set=drainTimeout=MS). A second signal ends the wait.',
   'Every option also works with one dash, and boolean options accept =true and =false. The aliases are the names that the EPFL course uses.',
 ].join('\n\n');
@@ -210,7 +217,7 @@ Examples:
   peerster node --name bob --ui-port 10001 --gossip-addr 127.0.0.1:5001 \\
     --peers 127.0.0.1:5000,127.0.0.1:5002
   peerster node --ui-port=0 --gossip-addr=127.0.0.1:0 --ready \\
-    --set=coin=0.3,ackTimeout=500
+    --course --set=coin=0.3,ackTimeout=500
   peerster node --name=carol --gossip-addr=0.0.0.0:5000 --tag=role=worker \\
     --join=seeds.example.org:5000 --cluster-key=cluster.key
 
@@ -238,6 +245,7 @@ interface NodeFlags {
   readonly membership?: boolean;
   readonly clusterKey?: string;
   readonly cluster?: string;
+  readonly course?: boolean;
   readonly strategy?: string;
   readonly simple?: boolean;
   readonly antiEntropy: number;
@@ -313,7 +321,7 @@ export interface NodeArguments
   readonly ready: boolean;
   /** Format of the events on standard output. */
   readonly output: NodeOutputFormat;
-  /** Whether to print the periodic status exchanges, which would hide a cluster member's messages and warnings. */
+  /** Whether to print the periodic status exchanges, which would hide the node's messages and warnings. */
   readonly printsStatus: boolean;
   readonly level: LogLevel;
   /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
@@ -348,15 +356,24 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     cluster: flags.cluster || undefined,
     join: splitAddresses(flags.join).map((address) => address.trim()),
     clusterKey: toAbsolute(flags.clusterKey),
-    membership: parser.getOptionValueSource('membership') === undefined ? undefined : flags.membership === true,
+    membership: readBoolean(parser, 'membership'),
     tags: parseTags(flags.tag ?? [], isOnCommandLine(parser, 'tag') ? 'cli' : 'env'),
   };
-  const { cluster, membership } = withUsageErrors(() => resolveClusterOptions(requested, peers.length > 0));
-  const parsed: NodeArguments = {
+  // The course's scripts have no --course, but they all use its spelling of the gossip address.
+  const isCourseScript =
+    isAliasUsed(parser, '-gossipAddr') && findClusterName(requested) === undefined && !requested.membership;
+  const course = readBoolean(parser, 'course') ?? isCourseScript;
+  const changes = parseSettings(flags.set);
+  const courseFeature = findCourseFeature(changes, flags.simple === true || flags.strategy === 'simple');
+  const { cluster, membership } = withUsageErrors(() =>
+    resolveClusterOptions({ ...requested, course }, peers.length > 0, courseFeature),
+  );
+  const mode = toModeOptions(cluster);
+  return {
     ...requested,
+    ...mode,
     membership,
     name: flags.name,
-    cluster: cluster && withUsageErrors(() => validateClusterName(cluster)),
     defaultName: defaultName(flags.gossipAddr),
     gossipAddress: flags.gossipAddr,
     advertise: flags.advertise,
@@ -365,7 +382,7 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     settings: {
       antiEntropy: flags.antiEntropy,
       routeRumorInterval: flags.rtimer,
-      ...parseSettings(flags.set),
+      ...changes,
     },
     seed: flags.seed === '' ? undefined : flags.seed,
     directories: {
@@ -378,19 +395,22 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     ui: parseUi(flags),
     guiPort: flags.guiPort === '' ? undefined : flags.guiPort,
     origins: withUsageErrors(() => parseOrigins(splitAddresses(flags.publicUrl))),
-    strategy: parseStrategy(parser, membership ? 'tree' : 'mongering'),
+    strategy: parseStrategy(parser, defaultStrategy(mode.course)),
     verbose: flags.v === true,
     ready: flags.ready === true,
     output,
-    printsStatus: selectedOutput !== undefined || !membership,
+    printsStatus: selectedOutput !== undefined || mode.course,
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
     format: flags.logFormat ?? (output === 'json' ? 'json' : 'pretty'),
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '--metrics')),
     allowsAttach: flags.allowAttach === true,
   };
-  withUsageErrors(() => validateClusterMember(cluster, parsed.settings, parsed.strategy === 'simple'));
-  return parsed;
+}
+
+/** Returns the value of a boolean option, or undefined if neither a flag nor a variable sets it. */
+function readBoolean(parser: Parser, name: 'course' | 'membership'): boolean | undefined {
+  return parser.getOptionValueSource(name) === undefined ? undefined : parser.opts<NodeFlags>()[name] === true;
 }
 
 /**
@@ -475,7 +495,7 @@ function parseSettings(lists: readonly string[] = []): Partial<Settings> {
 function parseSettingPair(pair: string): [string, SettingValue] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
-    throw new UsageError(`invalid --set value "${pair}": must be NAME=VALUE, for example --set=coin=80%`);
+    throw new UsageError(`invalid --set value "${pair}": must be NAME=VALUE, for example --set=ackTimeout=500ms`);
   const setting = SETTING_NAMES.find((each) => each === name);
   // An unknown name is passed through, and the node rejects it at startup.
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))];

@@ -45,11 +45,10 @@ export const BUILT_IN_STRATEGIES = {
 
 type StrategyName = keyof typeof BUILT_IN_STRATEGIES;
 
-/**
- * The default strategy, which favors reliable delivery. The `peerster node` command defaults to mongering instead, as
- * the EPFL course (CS-438) requires.
- */
-export const DEFAULT_STRATEGY: StrategyName = 'tree';
+/** Returns the strategy of a node whose user has chosen none. The EPFL course (CS-438) requires mongering. */
+export function defaultStrategy(isCourseMode: boolean): StrategyName {
+  return isCourseMode ? 'mongering' : 'tree';
+}
 
 /** Returns whether `name` is the name of a built-in strategy. */
 export function isStrategyName(name: string): name is StrategyName {

@@ -3,8 +3,26 @@
 /** Maximum length of a cluster name. Every datagram carries the name. */
 export const MAX_CLUSTER_NAME_BYTES = 32;
 
-/** Matches a valid cluster name. Names are ASCII so that two names that look the same are the same. */
-export const CLUSTER_NAME_PATTERN = new RegExp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,${MAX_CLUSTER_NAME_BYTES - 1}}$`);
+/**
+ * The cluster name of plain nodes, which have neither a cluster option nor the course option. Users cannot choose this
+ * name, so plain nodes stay apart from the members of every cluster.
+ */
+export const PLAIN_CLUSTER = '_';
+
+/** Matches the cluster name of a datagram. Names are ASCII so that two names that look the same are the same. */
+export const CLUSTER_NAME_PATTERN = new RegExp(
+  `^(${PLAIN_CLUSTER}|[A-Za-z0-9][A-Za-z0-9._-]{0,${MAX_CLUSTER_NAME_BYTES - 1}})$`,
+);
+
+/** Returns whether a node is in a cluster that its user has asked for, unlike a plain node or a course-mode node. */
+export function isNamedCluster(cluster: string | undefined): boolean {
+  return cluster !== undefined && cluster !== PLAIN_CLUSTER;
+}
+
+/** Converts a node's internal cluster name, which is undefined in the course mode, to the options that select it. */
+export function toModeOptions(cluster: string | undefined): { course: boolean; cluster: string | undefined } {
+  return { course: cluster === undefined, cluster: isNamedCluster(cluster) ? cluster : undefined };
+}
 
 /** Returns the number of bytes that the cluster header adds to each datagram, which is 0 outside a cluster (N2). */
 export function clusterHeaderBytes(cluster: string | undefined): number {

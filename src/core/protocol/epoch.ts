@@ -52,7 +52,7 @@ export function validateClusterNodeName(name: string): void {
   if (utf8Length(name) <= MAX_CLUSTER_NODE_NAME_BYTES) return;
   throw new PeersterError(
     'INVALID_NAME',
-    `invalid node name "${name.slice(0, 80)}": must be at most ${MAX_CLUSTER_NODE_NAME_BYTES} bytes long in a cluster`,
+    `invalid node name "${name.slice(0, 80)}": must be at most ${MAX_CLUSTER_NODE_NAME_BYTES} bytes long`,
   );
 }
 

@@ -218,16 +218,16 @@ export function validateAttribute(name: AttributeName, value: string): void {
 }
 
 /** Returns the error for a topic or a binary payload outside a cluster. */
-export function clusterRequiredError(): PeersterError {
+export function plainTextRequiredError(): PeersterError {
   return new PeersterError(
     'INVALID_STATE',
-    'topics and binary payloads require a cluster, because course nodes cannot relay them; start every node with --cluster=NAME, or set "cluster" in the options of the network or library',
+    'topics and binary payloads are not supported in the course mode, because course nodes cannot relay them; start every node without --course and with --gossip-addr instead of -gossipAddr, or remove "course" from the options of the network or library',
   );
 }
 
 /** Throws INVALID_STATE if a content requires a cluster. */
 export function checkPlainText(content: Content): void {
-  if (!isPlainText(content)) throw clusterRequiredError();
+  if (!isPlainText(content)) throw plainTextRequiredError();
 }
 
 /** Throws INVALID_REQUEST if an attribute of a content is invalid. */

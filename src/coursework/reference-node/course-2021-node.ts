@@ -116,6 +116,7 @@ export class Course2021Node {
       onDiagnostic: options.onDiagnostic,
       gossipAddress: options.nodeaddr,
       isNamedByAddress: true,
+      course: true,
       strategy: { ...BUILT_IN_STRATEGIES.mongering, create: (parts) => new Mongering(parts, { isPersistent: true }) },
       settings: {
         ...COURSE_SETTINGS,

@@ -2,6 +2,7 @@
 
 import type { Membership } from '../../core/membership/membership.js';
 import type { Node } from '../../core/node.js';
+import { isNamedCluster } from '../../core/protocol/cluster.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
 import type { NodeControl } from './node-control.js';
@@ -9,8 +10,7 @@ import type { NodeControl } from './node-control.js';
 /** Returns a node's membership. Throws INVALID_STATE if the node runs without membership. */
 export function requireMembership({ membership, cluster }: Node): Membership {
   if (membership !== undefined) return membership;
-  const flags =
-    cluster === undefined ? '--join=SEED, or with --cluster=NAME and --membership' : '--membership or --join=SEED';
+  const flags = isNamedCluster(cluster) ? '--membership or --join=SEED' : '--join=SEED';
   throw new PeersterError(
     'INVALID_STATE',
     `this node runs without membership; start it with ${flags} (in a test network, set "join" or "membership")`,

@@ -126,7 +126,7 @@ export abstract class NodeControlBase {
     const listed = `${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')}${seeds.length > MAX_LISTED_SEEDS ? ', …' : ''}`;
     throw new PeersterError(
       'TIMED_OUT',
-      `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same --cluster and --cluster-key`,
+      `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); check that a seed is running, that firewalls allow UDP in both directions, and that the seed was itself started with --join and has the same --cluster and --cluster-key`,
     );
   }
 

@@ -5,11 +5,14 @@ import {
   CLUSTER_PROTOCOL_VERSION,
   type ClusterHeader,
   hasOtherVersion,
+  isNamedCluster,
   versionOfFormat,
 } from '../../core/protocol/cluster.js';
 import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
+import { DEFAULT_CLUSTER } from '../option-checks.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
+import { describeMode } from './mode-names.js';
 
 /** Maximum number of senders to warn about per minute. */
 const MAX_WARNED_SENDERS = 8;
@@ -42,15 +45,23 @@ export function createClusterWarner(
 }
 
 function describeMismatch(own: string | undefined, header: ClusterHeader | undefined): string {
-  const otherwise = "or remove this node's address from the sender's peers";
-  if (header === undefined)
-    return `this node is in cluster "${own}" but the sender is in no cluster; start the sender with --cluster=${own} (nodes of the EPFL course cannot join a cluster), ${otherwise}`;
-  if (own === undefined)
-    return `the sender is in cluster "${header.cluster}" but this node is in no cluster; start this node with --cluster=${header.cluster}, ${otherwise}`;
+  if (header === undefined || header.cluster !== own)
+    return `the sender is in ${describeMode(header?.cluster)} but this node is in ${describeMode(own)}; ${suggestRemedy(own, header?.cluster)}, or remove this node's address from the sender's peers`;
   if (hasOtherVersion(header, own)) return `the sender ${describeOtherVersion(header)}`;
-  if (own === header.cluster)
-    return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
-  return `the sender is in cluster "${header.cluster}" but this node is in cluster "${own}"; give both nodes the same --cluster, ${otherwise}`;
+  return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
+}
+
+/** Suggests how two nodes with different internal cluster names can gossip with each other. */
+function suggestRemedy(own: string | undefined, sender: string | undefined): string {
+  if (isNamedCluster(own) && isNamedCluster(sender)) return 'give both nodes the same --cluster';
+  if (isNamedCluster(own)) return `start the sender ${describeJoining(sender, own)}`;
+  if (isNamedCluster(sender)) return `start this node ${describeJoining(own, sender)}`;
+  return 'start both nodes with --course or neither (-gossipAddr implies --course, unlike --gossip-addr)';
+}
+
+function describeJoining(from: string | undefined, cluster: string | undefined): string {
+  const name = cluster === DEFAULT_CLUSTER ? '' : ` --cluster=${cluster}`;
+  return `with --join=SEED${name}${from === undefined ? ' and without --course' : ''} (the first member is its own seed)`;
 }
 
 /** Describes a peer's unsupported protocol version. The caller supplies the subject of the sentence. */

@@ -68,7 +68,7 @@ const GAP_MESSAGES = {
 
 const WARNINGS = {
   collision:
-    'received a rumor with the same origin and ID as a stored rumor but different text; keeping the stored rumor, so nodes may disagree permanently; the origin has probably lost its disk or was restored from a backup, which is safe only with --cluster',
+    'received a rumor with the same origin and ID as a stored rumor but different text; keeping the stored rumor, so nodes may disagree permanently; the origin has probably lost its disk or was restored from a backup, which is unsafe in the course mode (--course)',
   'name-conflict':
     "another node is publishing under this node's name, or messages from an earlier run arrived late; give each node a unique --name",
 };

@@ -5,6 +5,7 @@ import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { IdRange } from '../../core/protocol/packet.js';
 import { type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
+import { describeMode, describeModeChange } from '../logging/mode-names.js';
 import { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore, type SaveCallback } from './log/log-store.js';
@@ -103,17 +104,14 @@ function openStore(disk: LogDisk, options: NodeStorageOptions): LogStore {
 
 /**
  * Records the node's cluster in a new log. Closes the log and throws INVALID_SETTING if the log was created in another
- * cluster or outside one, because the node would otherwise carry its messages and peers over (N7).
+ * cluster or mode, because the node would otherwise carry its messages and peers over (N7).
  */
 function checkOrStoreCluster(store: LogStore, { cluster, directory }: NodeStorageOptions): void {
   const stored = store.metadata.get(CLUSTER_KEY);
   if (stored === cluster) return;
   if (stored === undefined && !store.metadata.has(NAME_KEY)) return store.setMetadata(CLUSTER_KEY, cluster);
   store.close(() => {});
-  const problem =
-    stored === undefined
-      ? `was created without a cluster name and cannot be used in cluster "${cluster}"; start the node without --cluster`
-      : `belongs to cluster "${stored}"${cluster === undefined ? '' : `, not "${cluster}"`}; start the node with --cluster=${stored}`;
+  const problem = `was created in ${describeMode(stored)} and cannot be used in ${describeMode(cluster)}; start the node ${describeModeChange(cluster, stored)}`;
   throw new PeersterError('INVALID_SETTING', `data directory ${directory} ${problem}, or use a different directory`);
 }
 

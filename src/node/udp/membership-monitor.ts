@@ -81,5 +81,5 @@ function adviseOnSeeds({ peers, problem }: SeedList, bound: Address): string {
   if (peers.length === 0) return problem ?? 'the host names in --join do not resolve to another node';
   if (isLoopback(bound.host) && !peers.some(({ host }) => isLoopback(host)))
     return `this node listens on a loopback address, which cannot reach other machines; start it with --gossip-addr=0.0.0.0:${bound.port}`;
-  return "check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same --cluster and --cluster-key (the seed's log reports a mismatch)";
+  return "check that a seed is running, that firewalls allow UDP in both directions, and that the seed was itself started with --join and has the same --cluster and --cluster-key (the seed's log reports a mismatch)";
 }

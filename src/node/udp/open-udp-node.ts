@@ -5,8 +5,8 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { closeSync } from 'node:fs';
 import {
   BUILT_IN_STRATEGIES,
-  DEFAULT_STRATEGY,
   type DisseminationFactory,
+  defaultStrategy,
   isStrategyName,
 } from '../../core/dissemination/built-in-strategies.js';
 import { strategyFactoryFromFunction } from '../../core/dissemination/custom-strategy.js';
@@ -21,12 +21,7 @@ import { ClusterKeyFile } from '../cluster-key-file.js';
 import { type ClusterOptions, resolveClusterOptions } from '../cluster-options.js';
 import { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
-import {
-  checkStrategyName,
-  validateClusterMember,
-  validateClusterName,
-  validateStrategySettings,
-} from '../option-checks.js';
+import { checkStrategyName, findCourseFeature, validateStrategySettings } from '../option-checks.js';
 import { processMemory } from '../process-memory.js';
 import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
@@ -61,8 +56,8 @@ import { type DatagramTransport, UdpSocket } from './udp-socket.js';
 
 export interface UdpNodeOptions extends ClusterOptions {
   /**
-   * Name of the node, 1 to 255 bytes long. Defaults to the name stored in the data directory, or to `defaultName` if
-   * there is none.
+   * Name of the node, 1 to 238 bytes long (255 in the course mode). Defaults to the name stored in the data directory,
+   * or to `defaultName` if there is none.
    */
   readonly name?: string | undefined;
   readonly defaultName?: string | undefined;
@@ -86,7 +81,7 @@ export interface UdpNodeOptions extends ClusterOptions {
   readonly settings?: Partial<Settings> | undefined;
   /**
    * The dissemination strategy: either the name of a built-in strategy or a factory for a custom strategy. Defaults to
-   * `tree`, which has the lowest latency.
+   * `tree`, which has the lowest latency, or to `mongering` in the course mode.
    */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | DisseminationFactory | undefined;
   /**
@@ -146,13 +141,13 @@ function checkOptions(options: UdpNodeOptions) {
     onDiagnostic,
     directories,
   } = options;
-  if (strategy === undefined)
-    validateStrategySettings(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
-  const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
+  const chosen = typeof strategy === 'object' || strategy === undefined ? strategy : strategyOf(strategy);
   const configured = (peers ?? []).flatMap(parsePeerList);
-  const { cluster, membership } = resolveClusterOptions(options, configured.length > 0);
-  if (cluster !== undefined) validateClusterName(cluster);
-  validateClusterMember(cluster, changes, factory.isSimple === true);
+  const courseFeature = findCourseFeature(changes, chosen?.isSimple === true);
+  const { cluster, membership } = resolveClusterOptions(options, configured.length > 0, courseFeature);
+  const fallback = defaultStrategy(cluster === undefined);
+  if (chosen === undefined)
+    validateStrategySettings(changes, fallback, (needed) => `by default; add strategy: '${needed}'`);
   const report = onDiagnostic ?? (() => {});
   return {
     cluster,
@@ -167,7 +162,7 @@ function checkOptions(options: UdpNodeOptions) {
     sync: checkSyncMode(options.sync ?? 'always'),
     retention: options.retention ?? {},
     settings: settings(changes),
-    strategy: factory,
+    strategy: chosen ?? strategyOf(fallback),
     seed: seed ?? randomInt(2 ** 48 - 1),
     memory: memoryLimitBytes ?? processMemory(),
     configured,

@@ -6,11 +6,10 @@ import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import { validateClusterMember } from '../../node/option-checks.js';
+import { courseRequiredError, validateClusterMember } from '../../node/option-checks.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import { type ExternalProgram, type ProgramAssignment, programForNode } from '../scenario/external/external-program.js';
-import { externalProgramInClusterError } from '../scenario/external/program-check.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
 import type { NetworkMembership } from '../scenario/membership.js';
@@ -154,7 +153,7 @@ export function checkClusterNode(
   const { cluster, programs } = network;
   resolveNodeMembership(scenarioNode, network);
   if (cluster === undefined) return;
-  if (programForNode(scenarioNode, programs) !== undefined) throw externalProgramInClusterError(cluster);
+  if (programForNode(scenarioNode, programs) !== undefined) throw courseRequiredError('an external program', cluster);
   const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
   validateClusterMember(cluster, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
 }

@@ -30,8 +30,9 @@ export function isFullyConnected(network: {
   return isSelfOrganizing(network) || courseOfNetwork(network.programs).isTopologyAdvisory === true;
 }
 
-/** The keys of a network file, or the corresponding fields of a request, that put the nodes in a cluster. */
-interface ClusterConfig {
+/** The keys of a network file, or the corresponding fields of a request, that select the mode and the cluster. */
+export interface ClusterConfig {
+  readonly course?: boolean | undefined;
   readonly cluster?: string | undefined;
   readonly join?: readonly string[] | undefined;
   readonly membership?: boolean | undefined;
@@ -40,7 +41,10 @@ interface ClusterConfig {
 }
 
 /** Returns an error message if the keys contradict each other, or undefined otherwise. */
-export function findClusterConfigConflict({ join = [], membership, tags = {} }: ClusterConfig): string | undefined {
+export function findClusterConfigConflict(config: ClusterConfig): string | undefined {
+  const { course, join = [], membership, tags = {} } = config;
+  if (course && resolveClusterConfig(config).cluster !== undefined)
+    return 'the course mode ("course" or "profile") cannot be combined with "cluster", "join", "membership" or "encrypted", because course nodes cannot join a cluster; remove one of the options';
   if (join.length > 0) return membership === false ? '"join" requires membership; remove one of the keys' : undefined;
   if (membership === true || Object.keys(tags).length === 0) return undefined;
   return `tags require membership; ${ENABLE_MEMBERSHIP}`;
@@ -49,9 +53,17 @@ export function findClusterConfigConflict({ join = [], membership, tags = {} }: 
 export const ENABLE_MEMBERSHIP = 'set "join" to the names of the seeds, or set "membership: true" for a fixed topology';
 
 /** Applies the implications: `join` enables membership, and membership and encryption need a cluster. */
-export function resolveClusterConfig({ cluster, join = [], membership, tags, encrypted = false }: ClusterConfig) {
+export function resolveClusterConfig({
+  course = false,
+  cluster,
+  join = [],
+  membership,
+  tags,
+  encrypted = false,
+}: ClusterConfig) {
   const hasMembership = join.length > 0 || membership === true;
   return {
+    course,
     cluster: cluster ?? (hasMembership || encrypted ? DEFAULT_CLUSTER : undefined),
     membership: hasMembership ? { seeds: join, ...(tags !== undefined && { tags }) } : undefined,
     encrypted,

@@ -4,8 +4,10 @@
 // (topology), expands them into timeline entries (timeline, churn, mobility) and models their links (faults, links).
 // The runner and the engines then execute the result.
 
+import { PLAIN_CLUSTER } from '../../core/protocol/cluster.js';
 import type { Tags } from '../../core/protocol/member.js';
 import type { Settings } from '../../core/protocol/settings.js';
+import { findCourseFeature } from '../../node/option-checks.js';
 import type { Assertion } from './assertion.js';
 import type { AttachedNode } from './attached-node.js';
 import type { Churn } from './churn/churn.js';
@@ -53,7 +55,9 @@ export interface Scenario {
   readonly engine: EngineKind;
   /** Seed for all random choices, unless the run specifies a different seed. */
   readonly seed: number | undefined;
-  /** Name of the cluster that all nodes belong to. Undefined if the nodes are compatible with the EPFL course. */
+  /** Whether the user has selected the course mode. Use `isCourseMode`, because other options imply that mode. */
+  readonly course: boolean;
+  /** Name of the cluster that the user has asked for, if any. `clusterOf` returns the name that the nodes use. */
   readonly cluster: string | undefined;
   /** Enables membership and failure detection. Requires `cluster`. */
   readonly membership: NetworkMembership | undefined;
@@ -120,11 +124,35 @@ export function hasExternalNodes({ nodes, programs = [] }: NodesWithPrograms): b
   return programs.length > 0 || nodes.some(({ program }) => program !== undefined);
 }
 
+/** Reports whether a scenario selects the course mode, or has no cluster and uses a feature that requires that mode. */
+export function isCourseMode(scenario: Scenario): boolean {
+  if (scenario.cluster !== undefined) return false;
+  if (scenario.course || scenario.programs.length > 0) return true;
+  return [[scenario], scenario.overrides, scenario.nodes, addedNodes(scenario)].some((parts) =>
+    parts.some(requiresCourseMode),
+  );
+}
+
+/** Reports whether the options of a node, or of a group of nodes, work only in the course mode. */
+export function requiresCourseMode({
+  program,
+  settings = {},
+  strategy,
+}: { readonly [Key in 'program' | 'settings' | 'strategy']?: ScenarioNode[Key] | undefined }): boolean {
+  return program !== undefined || findCourseFeature(settings, strategy === 'simple') !== undefined;
+}
+
+/** Returns the internal cluster name of a scenario's nodes, which is undefined in the course mode. */
+export function clusterOf(scenario: Scenario): string | undefined {
+  return isCourseMode(scenario) ? undefined : (scenario.cluster ?? PLAIN_CLUSTER);
+}
+
 /** A scenario with no nodes and no events, used as the base for constructing other scenarios. */
 export const EMPTY_SCENARIO: Scenario = {
   name: '',
   engine: 'emulated',
   seed: undefined,
+  course: false,
   cluster: undefined,
   membership: undefined,
   encrypted: false,

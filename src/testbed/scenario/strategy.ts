@@ -1,11 +1,11 @@
 // Determines which dissemination strategies a scenario uses, and detects settings that have no effect with those
 // strategies.
 
-import { DEFAULT_STRATEGY, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { describeUnusedSetting, findUnusedSettings, validateStrategySettings } from '../../node/option-checks.js';
-import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
+import { addedNodes, isCourseMode, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
 
 /** A part of a scenario that can set its own strategy and settings: a node, an override or the scenario itself. */
@@ -14,12 +14,9 @@ interface StrategyHolder {
   readonly settings?: Partial<Settings> | undefined;
 }
 
-/**
- * Returns the network-wide dissemination strategy. The default is `mongering` if there are external programs, for
- * compatibility with course nodes, and `DEFAULT_STRATEGY` otherwise.
- */
+/** Returns the network-wide dissemination strategy, whose default depends on the mode. */
 export function strategyOf(scenario: Scenario): string {
-  return scenario.strategy ?? (hasExternalNodes(scenario) ? 'mongering' : DEFAULT_STRATEGY);
+  return scenario.strategy ?? defaultStrategy(isCourseMode(scenario));
 }
 
 /**

@@ -42,6 +42,7 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     failure: network.failure?.message ?? '',
     strategy: hosted.strategy,
     cluster: network.scenario.cluster ?? '',
+    course: network.scenario.course,
     join: [...(engine.membership?.seeds ?? [])],
     membership: engine.membership !== undefined,
     encrypted: network.scenario.encrypted,

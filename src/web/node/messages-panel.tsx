@@ -25,7 +25,7 @@ export function MessagesPanel({ session, status: { routes, info } }: PanelProps)
   const { inbox } = session;
   const partner = inbox.selectedPartner.value;
   const conversation = inbox.conversationWith(partner);
-  const hasTopics = partner === undefined && info.cluster !== '';
+  const hasTopics = partner === undefined && !info.course;
   const displayed = (hasTopics ? inbox.filtered.value : undefined) ?? conversation;
   return (
     <section class="card messages" aria-labelledby="conversation">

@@ -11,7 +11,7 @@ import { ageOf, type Warning } from './status.js';
 
 export function NodeHeader({ session, status, warnings }: PanelProps & { readonly warnings: readonly Warning[] }) {
   const { info, scope } = status;
-  const { cluster, gossipAddress, uiAddress, encrypted, startTime, strategy, version } = info;
+  const { course, cluster, gossipAddress, uiAddress, encrypted, startTime, strategy, version } = info;
   const isLive = !session.isStale;
   return (
     <div class="node-header">
@@ -35,7 +35,13 @@ export function NodeHeader({ session, status, warnings }: PanelProps & { readonl
       <dl class="node-properties">
         {!isVirtualAddress(gossipAddress) && <Address label="Gossip" address={gossipAddress} />}
         {uiAddress !== '' && <Address label="API" address={uiAddress} />}
-        <Property label="Cluster">{cluster === '' ? 'None (course mode)' : <bdi>{cluster}</bdi>}</Property>
+        {cluster === '' ? (
+          <Property label="Mode">{course ? 'Course' : 'Default'}</Property>
+        ) : (
+          <Property label="Cluster">
+            <bdi>{cluster}</bdi>
+          </Property>
+        )}
         <Property label="Encryption">
           {encrypted ? <Lock /> : <LockOpen />} {encrypted ? 'On' : 'Off'}
         </Property>

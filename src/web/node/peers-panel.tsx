@@ -154,10 +154,15 @@ function AddPeer({ session }: { readonly session: NodeSession }) {
 }
 
 /** Displays a shell command that starts another node in the same mode and connects it to this node. */
-function StartCommand({ info: { cluster, gossipAddress, strategy, membership, encrypted } }: { readonly info: Node }) {
+function StartCommand({
+  info: { course, cluster, gossipAddress, strategy, membership, encrypted },
+}: {
+  readonly info: Node;
+}) {
   const command = [
     'peerster node --ui-port=0 --gui-port=0 --gossip-addr=127.0.0.1:0',
     `${membership ? '--join' : '--peers'}=${gossipAddress}`,
+    course && '--course',
     cluster !== '' && `--cluster=${cluster}`,
     encrypted && '--cluster-key=KEY_FILE',
     strategy === 'simple' && '--simple',

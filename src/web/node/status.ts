@@ -125,7 +125,11 @@ const MISMATCHES = [
   ['wrong-key', 'Wrong cluster key.', 'has a different key. Give both nodes the same --cluster-key.'],
   ['unencrypted', 'A node has no cluster key.', 'does not encrypt its traffic. Start the sender with --cluster-key.'],
   ['no-key', 'This node has no cluster key.', 'encrypts its traffic. Start this node with --cluster-key.'],
-  ['wrong-cluster', 'Wrong cluster name.', 'is not in the same cluster. Give both nodes the same --cluster.'],
+  [
+    'wrong-cluster',
+    'Different mode or cluster.',
+    "runs in another mode or cluster. Use --course on both nodes or on neither. This node's log has the details.",
+  ],
 ] as const;
 
 /**
@@ -153,7 +157,7 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
       tone: 'bad',
       title: 'This node has not reached a seed.',
       advice:
-        'Check that a seed in --join is running, that firewalls allow UDP in both directions, and that the seed has the same --cluster and --cluster-key.',
+        'Check that a seed in --join is running, that firewalls allow UDP in both directions, and that the seed was itself started with --join and has the same --cluster and --cluster-key.',
     });
   warnings.push(...findUnreachable(status));
   for (const [reason, title, advice] of MISMATCHES)

@@ -53,23 +53,23 @@ var programVariables = regexp.MustCompile(`^(PEERSTER_|NODE_|TMPDIR=)`)
 
 // StartIn is like Start, but runs the program in directory, or in the working directory if directory is empty.
 func StartIn(ctx context.Context, version, directory string, args ...string) (*Process, map[string]any, error) {
-	return start(ctx, version, directory, nil, args)
+	return start(ctx, version, directory, args)
 }
 
 // Start starts the given version of the program, waits for its JSON ready line, and returns the process and the parsed
-// line. The defaults are NAME=VALUE environment entries that the caller's environment overrides.
-func Start(ctx context.Context, version string, defaults []string, args ...string) (*Process, map[string]any, error) {
-	return start(ctx, version, "", defaults, args)
+// line.
+func Start(ctx context.Context, version string, args ...string) (*Process, map[string]any, error) {
+	return start(ctx, version, "", args)
 }
 
-func start(ctx context.Context, version, directory string, defaults, args []string) (*Process, map[string]any, error) {
+func start(ctx context.Context, version, directory string, args []string) (*Process, map[string]any, error) {
 	program, err := find(ctx, version)
 	if err != nil {
 		return nil, nil, err
 	}
 	command := exec.Command(program[0], slices.Concat(program[1:], args)...)
 	command.Dir = directory
-	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
+	command.Env = append(os.Environ(), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
 	p := &Process{command: command, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
 	if err := p.run(); err != nil {
 		return nil, nil, fmt.Errorf("cannot start %s: %w", program[0], err)

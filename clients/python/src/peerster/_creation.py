@@ -104,6 +104,7 @@ class CreationKeywords(TypedDict, total=False):
     seed: int | None
     settings: Mapping[str, float] | None
     strategy: StrategyName | os.PathLike[str] | None
+    course: bool
     cluster: str | None
     join: str | Sequence[str]
     membership: bool
@@ -141,6 +142,7 @@ def build_create_request(
     seed: int | None = None,
     settings: Mapping[str, float] | None = None,
     strategy: StrategyName | os.PathLike[str] | None = None,
+    course: bool = False,
     cluster: str | None = None,
     join: str | Sequence[str] = (),
     membership: bool = False,
@@ -159,6 +161,7 @@ def build_create_request(
         max_output_lines=max_output_lines,
         program=_program_message(external),
         strategy=os.path.abspath(strategy) if strategy and _is_custom_strategy(strategy) else str(strategy or ""),
+        course=course,
         cluster=cluster or "",
         join=[join] if isinstance(join, str) else join,
         membership=membership,

@@ -89,13 +89,11 @@ class Process:
         ready_message: The JSON object that the program printed when it last became ready. Empty before then.
     """
 
-    def __init__(
-        self, command: Sequence[str], directory: str | Path | None = None, default_env: Mapping[str, str] | None = None
-    ) -> None:
-        """Starts the program in ``directory``. The caller's environment overrides ``default_env``."""
+    def __init__(self, command: Sequence[str], directory: str | Path | None = None) -> None:
+        """Starts the program in ``directory``."""
         self.ready_message: dict[str, str] = {}
         self._directory = os.path.abspath(directory or ".")
-        self._env = {**(default_env or {}), **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
+        self._env = {**os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
         self._output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)
         # The reader holds this lock from reading a chunk until it has stored the chunk's lines.
         self._chunk_stored = threading.Condition()

@@ -64,7 +64,7 @@ class Message:
         destination: Recipient of a private message. Empty for other messages.
         resume_token: Opaque token that resumes a watch after this message.
         node: Name of the node that accepted the message. Set only by ``Network.watch``.
-        epoch: Sequence that ``id`` belongs to. It changes whenever the origin starts. None outside a cluster.
+        epoch: Sequence that ``id`` belongs to. It changes whenever the origin starts. None in the course mode.
         best_effort: Whether this is a private message that was sent with ``best_effort``. It is not in the log.
     """
 
@@ -106,7 +106,7 @@ class SentMessage:
         origin: Name of the node that published the message.
         id: Sequence number of the rumor. 0 for simple and private messages.
         resume_token: Opaque token that resumes a watch on the sending node after this message.
-        epoch: Run of the node that published the rumor. None outside a cluster.
+        epoch: Run of the node that published the rumor. None in the course mode.
     """
 
     origin: str
@@ -124,7 +124,7 @@ class SentBatch:
         first_id: Sequence number of the first rumor. The other rumors follow consecutively. 0 in simple mode.
         last_id: Sequence number of the last rumor. 0 in simple mode.
         resume_token: Opaque token that resumes a watch on the sending node after the last message.
-        epoch: Run of the node that published the rumors. None outside a cluster.
+        epoch: Run of the node that published the rumors. None in the course mode.
     """
 
     origin: str
@@ -324,7 +324,7 @@ class ReplicationStall:
 
     Attributes:
         origin: Name of the node that published the rumors.
-        epoch: Epoch in which the rumors were published. None outside a cluster.
+        epoch: Epoch in which the rumors were published. None in the course mode.
         peer: Gossip address of the peer that is furthest ahead.
         last_id: Highest ID that the node has reached.
         peer_last_id: Highest ID that the peer has reached.
@@ -353,6 +353,7 @@ class NodeInfo:
         gossip_address: Address at which peers reach the node.
         ui_address: Address of the node's own gRPC API. Empty if the node has none.
         cluster: Name of the node's cluster. Empty if the node belongs to no cluster.
+        course: True if the node is in the course mode.
         version: Version of Peerster.
         strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the path of a custom strategy.
         settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
@@ -375,6 +376,7 @@ class NodeInfo:
     gossip_address: str
     ui_address: str
     cluster: str
+    course: bool
     version: str
     strategy: str
     settings: dict[str, float]
@@ -504,7 +506,7 @@ class TraceEvent:
         search_id: For SEARCH_FINISHED and SEARCH_ENDED, the ID of the search.
         search_end_reason: For SEARCH_ENDED, the reason.
         gap: Skipped rumors. Set for ``GAP`` events.
-        epoch: Epoch in which the rumor was published. None outside a cluster.
+        epoch: Epoch in which the rumor was published. None in the course mode.
         best_effort: For CLIENT, PRIVATE and DROPPED, true if the event is about a best-effort message.
     """
 
@@ -602,6 +604,7 @@ class NetworkInfo:
         failure: Description of the first scheduled action that failed. Empty if none has failed.
         strategy: Default dissemination strategy of the nodes.
         cluster: Name of the cluster that all nodes belong to. Empty if they belong to no cluster.
+        course: True if the nodes are in the course mode.
         join: Names of the seeds, if the network is a self-organizing cluster.
         membership: True if the nodes keep member lists and detect failures.
         encrypted: True if the nodes encrypt their datagrams.
@@ -625,6 +628,7 @@ class NetworkInfo:
     failure: str
     strategy: str
     cluster: str
+    course: bool
     join: list[str]
     membership: bool
     encrypted: bool
@@ -661,7 +665,7 @@ class AcceptedEvent:
         origin: Name of the node that published the rumor.
         id: ID of the rumor.
         sender: Name of the node that delivered the rumor. Empty at the origin.
-        epoch: Epoch in which the rumor was published. None outside a cluster.
+        epoch: Epoch in which the rumor was published. None in the course mode.
     """
 
     origin: str
@@ -775,7 +779,7 @@ class MissingRumors:
         replicas: Names of up to 10 running nodes that have the first missing rumor.
         replica_count: Number of running nodes that have the first missing rumor.
         obstacles: Up to 10 reasons why the rumors are missing.
-        epoch: Epoch in which the rumor was published. None outside a cluster.
+        epoch: Epoch in which the rumor was published. None in the course mode.
     """
 
     node: str

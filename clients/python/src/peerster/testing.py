@@ -33,6 +33,7 @@ class _CommonNodeKeywords(TypedDict, total=False):
     """The keyword-only arguments of ``Node.start`` that have the same type with and without asyncio."""
 
     strategy: StrategyName | os.PathLike[str] | None
+    course: bool
     cluster: str | None
     cluster_key: str | Path | None
     membership: bool | None

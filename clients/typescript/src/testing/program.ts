@@ -32,8 +32,6 @@ interface ProgramOptions {
   readonly directory?: string;
   /** Working directory. Default: `directory`. */
   readonly cwd?: string;
-  /** Default environment variables. Variables of this process take precedence. */
-  readonly defaultEnv?: Readonly<Record<string, string>>;
 }
 
 /** One run of the program. */
@@ -69,13 +67,10 @@ export class Program implements AsyncDisposable {
    *
    * @param argv - Command-line arguments. Include the command's ready flag if you call {@link Program.ready}.
    */
-  constructor(
-    argv: readonly string[],
-    { directory = makeDirectory(), cwd = directory, defaultEnv = {} }: ProgramOptions = {},
-  ) {
+  constructor(argv: readonly string[], { directory = makeDirectory(), cwd = directory }: ProgramOptions = {}) {
     this.directory = directory;
     this.cwd = cwd;
-    this.env = { ...defaultEnv, ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
+    this.env = { ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
     this.run = this.spawn(argv);
   }
 

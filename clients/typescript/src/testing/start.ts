@@ -26,12 +26,17 @@ export interface StartNodeOptions {
   /**
    * Dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy
    * (docs/guides/custom-strategies.md).
-   * Default: `tree`.
+   * Default: `tree`, or `mongering` in the course mode.
    */
   readonly strategy?: StrategyNameOrPath;
   /**
+   * Whether the node uses the packets of the EPFL course (CS-438). A restart can then lose messages
+   * (docs/concepts/course-mode.md). Default: false.
+   */
+  readonly course?: boolean;
+  /**
    * Name of the cluster to join (docs/concepts/clusters.md). Default: `default` with `join` or `clusterKey`. Otherwise,
-   * the node belongs to no cluster and is compatible with the EPFL course.
+   * the node belongs to no cluster.
    */
   readonly cluster?: string;
   /** Seeds through which the node joins its cluster in the background, as nodes or gossip addresses. */
@@ -95,6 +100,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     name,
     peers: peerAddresses.join(',') || undefined,
     strategy,
+    course: options.course,
     cluster,
     join: seedAddresses.join(',') || undefined,
     'cluster-key': clusterKey,
@@ -107,7 +113,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   );
   const tagFlags = Object.entries(tags).map(([key, value]) => `--tag=${key}=${value}`);
   const argv = ['node', '--ready', ...valueFlags, ...tagFlags, ...flags];
-  const program = new Program(argv, { directory, cwd: process.cwd(), defaultEnv: { PEERSTER_STRATEGY: 'tree' } });
+  const program = new Program(argv, { directory, cwd: process.cwd() });
   const ready = await readyOrStop(program);
   const server = connectAndOwn(ready['uiAddress'] as string, await credentialsFor(ready), () => program.stop());
   const rpc = server.node({});

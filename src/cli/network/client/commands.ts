@@ -160,6 +160,7 @@ export async function create(
     ...(seed !== undefined && { seed: BigInt(seed) }),
     strategy,
     cluster: flags.cluster ?? '',
+    course: flags.course === true,
     join: [...join],
     membership,
     encrypted,
@@ -401,7 +402,7 @@ export async function get({
   const response = await networks.getNetwork({ network });
   const summary = response.network as api.Network;
   const lines = [
-    `${summary.name}: ${enumToString(api.NetworkEngine, summary.engine)}, ${summary.cluster && `cluster ${summary.cluster}, `}strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
+    `${summary.name}: ${enumToString(api.NetworkEngine, summary.engine)}, ${summary.course ? 'course mode, ' : ''}${summary.cluster && `cluster ${summary.cluster}, `}strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
     `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'scheduled action')}`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
     ...response.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),

@@ -946,8 +946,13 @@ export interface Node {
   storage:
     | NodeStorage
     | undefined;
-  /** The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course. */
+  /** The name of the node's cluster. Empty if the node was started without cluster options. */
   cluster: string;
+  /**
+   * Whether the node is in the course mode, in which it uses the packets of the EPFL course (CS-438). That mode has no
+   * epochs, topics or binary payloads. See docs/concepts/course-mode.md.
+   */
+  course: boolean;
   /**
    * The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
    * is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
@@ -3238,6 +3243,7 @@ function createBaseNode(): Node {
     oldestOffset: 0n,
     storage: undefined,
     cluster: "",
+    course: false,
     stalls: [],
     membership: undefined,
     encrypted: false,
@@ -3291,6 +3297,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.cluster !== "") {
       writer.uint32(162).string(message.cluster);
+    }
+    if (message.course !== false) {
+      writer.uint32(224).bool(message.course);
     }
     for (const v of message.stalls) {
       ReplicationStall.encode(v!, writer.uint32(170).fork()).join();
@@ -3436,6 +3445,14 @@ export const Node: MessageFns<Node> = {
             message.cluster = reader.string();
             continue;
           }
+          case 28: {
+            if (tag !== 224) {
+              break;
+            }
+
+            message.course = reader.bool();
+            continue;
+          }
           case 21: {
             if (tag !== 170) {
               break;
@@ -3539,6 +3556,7 @@ export const Node: MessageFns<Node> = {
         : 0n,
       storage: isSet(object.storage) ? NodeStorage.fromJSON(object.storage) : undefined,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      course: isSet(object.course) ? globalThis.Boolean(object.course) : false,
       stalls: globalThis.Array.isArray(object?.stalls)
         ? object.stalls.map((e: any) => ReplicationStall.fromJSON(e))
         : [],
@@ -3608,6 +3626,9 @@ export const Node: MessageFns<Node> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.course !== false) {
+      obj.course = message.course;
+    }
     if (message.stalls?.length) {
       obj.stalls = message.stalls.map((e) => ReplicationStall.toJSON(e));
     }
@@ -3658,6 +3679,7 @@ export const Node: MessageFns<Node> = {
       ? NodeStorage.fromPartial(object.storage)
       : undefined;
     message.cluster = object.cluster ?? "";
+    message.course = object.course ?? false;
     message.stalls = object.stalls?.map((e) => ReplicationStall.fromPartial(e)) || [];
     message.membership = (object.membership !== undefined && object.membership !== null)
       ? MembershipSummary.fromPartial(object.membership)

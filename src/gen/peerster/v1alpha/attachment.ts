@@ -80,6 +80,8 @@ export interface AttachRequest {
    * empty, the node belongs to no cluster during the run.
    */
   cluster: string;
+  /** Optional. Whether the node is in the course mode during the run, regardless of its `--course` flag. */
+  course: boolean;
   /** Optional. If true, the node runs membership over the links of the run. Requires `cluster`. */
   membership: boolean;
   /** Optional. The node's tags during the run. Requires `membership`. */
@@ -240,6 +242,7 @@ function createBaseAttachRequest(): AttachRequest {
     storage: false,
     seed: 0n,
     cluster: "",
+    course: false,
     membership: false,
     tags: {},
   };
@@ -273,6 +276,9 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     }
     if (message.cluster !== "") {
       writer.uint32(66).string(message.cluster);
+    }
+    if (message.course !== false) {
+      writer.uint32(88).bool(message.course);
     }
     if (message.membership !== false) {
       writer.uint32(72).bool(message.membership);
@@ -363,6 +369,14 @@ export const AttachRequest: MessageFns<AttachRequest> = {
             message.cluster = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.course = reader.bool();
+            continue;
+          }
           case 9: {
             if (tag !== 72) {
               break;
@@ -425,6 +439,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
       storage: isSet(object.storage) ? globalThis.Boolean(object.storage) : false,
       seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      course: isSet(object.course) ? globalThis.Boolean(object.course) : false,
       membership: isSet(object.membership) ? globalThis.Boolean(object.membership) : false,
       tags: isObject(object.tags)
         ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
@@ -475,6 +490,9 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.course !== false) {
+      obj.course = message.course;
+    }
     if (message.membership !== false) {
       obj.membership = message.membership;
     }
@@ -513,6 +531,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     message.storage = object.storage ?? false;
     message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
     message.cluster = object.cluster ?? "";
+    message.course = object.course ?? false;
     message.membership = object.membership ?? false;
     message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
       (acc: { [key: string]: string }, [key, value]: [string, string]) => {

@@ -784,8 +784,10 @@ export interface Network {
    * strategy.
    */
   strategy: string;
-  /** The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course. */
+  /** The name of the cluster that all nodes belong to. Empty if the network was created without cluster options. */
   cluster: string;
+  /** Whether the nodes are in the course mode, because the network selects that mode or uses a feature that implies it. */
+  course: boolean;
   /** The names of the seeds, if the network is a self-organizing cluster. */
   join: string[];
   /** True if the nodes keep member lists and detect failures. */
@@ -1216,8 +1218,8 @@ export interface CreateNetworkRequest {
     | //
     /**
      * The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
-     * `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links`,
-     * `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
+     * `seed`, `strategy`, `course` and `cluster` override the values in the file. The `names`, `nodes`, `settings`,
+     * `links`, `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
      * start after its warm-up period.
      */
     { $case: "networkFile"; value: string }
@@ -1240,8 +1242,8 @@ export interface CreateNetworkRequest {
   /**
    * Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
    * docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
-   * `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
-   * started with `--allow-strategies`.
+   * `tree`, or `mongering` in the course mode. Custom strategies require a server that was started with
+   * `--allow-strategies`.
    */
   strategy: string;
   /** Optional. The baseline latency and packet loss of all links. */
@@ -1292,10 +1294,16 @@ export interface CreateNetworkRequest {
   temporary: boolean;
   /**
    * Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
-   * digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
-   * are compatible with the EPFL course.
+   * digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`.
    */
   cluster: string;
+  /**
+   * Optional. Whether the nodes use the packets of the EPFL course (CS-438), with `mongering` as the default strategy. A
+   * restart can then lose messages (see docs/concepts/course-mode.md). External programs, simple mode and `extensions=0`
+   * in this request imply the course mode. Set the field to add such nodes later. Cannot be combined with `cluster`,
+   * `join`, `membership` or `encrypted`.
+   */
+  course: boolean;
   /**
    * Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
    * and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
@@ -2951,6 +2959,7 @@ function createBaseNetwork(): Network {
     failure: "",
     strategy: "",
     cluster: "",
+    course: false,
     join: [],
     membership: false,
     encrypted: false,
@@ -3006,6 +3015,9 @@ export const Network: MessageFns<Network> = {
     }
     if (message.cluster !== "") {
       writer.uint32(114).string(message.cluster);
+    }
+    if (message.course !== false) {
+      writer.uint32(144).bool(message.course);
     }
     for (const v of message.join) {
       writer.uint32(122).string(v!);
@@ -3144,6 +3156,14 @@ export const Network: MessageFns<Network> = {
             message.cluster = reader.string();
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.course = reader.bool();
+            continue;
+          }
           case 15: {
             if (tag !== 122) {
               break;
@@ -3220,6 +3240,7 @@ export const Network: MessageFns<Network> = {
       failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
       strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      course: isSet(object.course) ? globalThis.Boolean(object.course) : false,
       join: globalThis.Array.isArray(object?.join)
         ? object.join.map((e: any) => globalThis.String(e))
         : [],
@@ -3272,6 +3293,9 @@ export const Network: MessageFns<Network> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.course !== false) {
+      obj.course = message.course;
+    }
     if (message.join?.length) {
       obj.join = message.join;
     }
@@ -3305,6 +3329,7 @@ export const Network: MessageFns<Network> = {
     message.failure = object.failure ?? "";
     message.strategy = object.strategy ?? "";
     message.cluster = object.cluster ?? "";
+    message.course = object.course ?? false;
     message.join = object.join?.map((e) => e) || [];
     message.membership = object.membership ?? false;
     message.encrypted = object.encrypted ?? false;
@@ -5875,6 +5900,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     openExisting: false,
     temporary: false,
     cluster: "",
+    course: false,
     join: [],
     membership: false,
     tags: {},
@@ -5954,6 +5980,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     }
     if (message.cluster !== "") {
       writer.uint32(170).string(message.cluster);
+    }
+    if (message.course !== false) {
+      writer.uint32(232).bool(message.course);
     }
     for (const v of message.join) {
       writer.uint32(178).string(v!);
@@ -6169,6 +6198,14 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.cluster = reader.string();
             continue;
           }
+          case 29: {
+            if (tag !== 232) {
+              break;
+            }
+
+            message.course = reader.bool();
+            continue;
+          }
           case 22: {
             if (tag !== 178) {
               break;
@@ -6306,6 +6343,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         : false,
       temporary: isSet(object.temporary) ? globalThis.Boolean(object.temporary) : false,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      course: isSet(object.course) ? globalThis.Boolean(object.course) : false,
       join: globalThis.Array.isArray(object?.join)
         ? object.join.map((e: any) => globalThis.String(e))
         : [],
@@ -6417,6 +6455,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.course !== false) {
+      obj.course = message.course;
+    }
     if (message.join?.length) {
       obj.join = message.join;
     }
@@ -6515,6 +6556,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     message.openExisting = object.openExisting ?? false;
     message.temporary = object.temporary ?? false;
     message.cluster = object.cluster ?? "";
+    message.course = object.course ?? false;
     message.join = object.join?.map((e) => e) || [];
     message.membership = object.membership ?? false;
     message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(

@@ -214,7 +214,7 @@ export class ConfiguredPeers {
       const name = this.nameOf(peer);
       report(
         'warn',
-        `peer ${address}${name === address ? '' : ` (${name})`} has never responded; check that it is running, that its --gossip-addr accepts packets at this address, that firewalls allow UDP in both directions, and that both nodes have the same --cluster`,
+        `peer ${address}${name === address ? '' : ` (${name})`} has never responded; check that it is running, that its --gossip-addr accepts packets at this address, that firewalls allow UDP in both directions, and that both nodes run in the same mode (compare their startup lines, and use --course if the peer is a course node)`,
         { address },
       );
     }

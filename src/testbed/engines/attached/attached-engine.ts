@@ -3,6 +3,7 @@
 // There is no proxy. Each node applies the faults to its own outbound links (see node/outbound-links.ts). The engine
 // stores every node's view of the network (names, neighbors and faults) and resends the view whenever it changes. A run
 // starts only after every node has received a probe from each of its neighbors.
+
 import { randomUUID } from 'node:crypto';
 import { hostname, userInfo } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
 import { formatAddress } from '../../../core/protocol/address.js';
+import { toModeOptions } from '../../../core/protocol/cluster.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type {
@@ -128,10 +130,12 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
 
   /** Creates the attachment without contacting the node. Throws INVALID_CREDENTIALS if the credentials are unusable. */
   private createAttachment({ node, settings, strategy, membership }: NodeInit, entry: AttachedNode): NodeAttachment {
-    const { seed, storage, cluster = '' } = this.options;
+    const { seed, storage } = this.options;
+    const { course, cluster = '' } = toModeOptions(this.options.cluster);
     const requested = {
       settings: toNumericSettings(settings),
       strategy: strategy.name,
+      course,
       cluster,
       membership: membership !== undefined,
       tags: { ...membership?.tags },

@@ -3,6 +3,7 @@
 
 import { type GrpcServer, serveNode } from '../../../api/serve-node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
+import { toModeOptions } from '../../../core/protocol/cluster.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
 import type { Want } from '../../../core/protocol/packet.js';
@@ -50,7 +51,7 @@ export class LocalEngine extends SocketEngine {
     const node = await startOnGossipPort(init, (gossipAddress) =>
       openUdpNode({
         name,
-        cluster,
+        ...toModeOptions(cluster),
         membership: membership !== undefined,
         // A seed is recognized by finding itself in the list.
         join: this.membership?.seeds,

@@ -1,8 +1,10 @@
 // The `processes` engine, which runs each node in its own process: either `peerster node` or an external program. A
 // supervisor starts the processes and kills them when the testbed exits. Pausing and crashing use signals.
+
 import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
+import { isNamedCluster } from '../../../core/protocol/cluster.js';
 import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
@@ -123,9 +125,10 @@ export function buildNodeFlags(
     `--seed=${seed}`,
     `--set=${formatChangedSettings(requested)}`,
     '--ready',
-    '--output=text', // Print the same lines as on the other engines, even with membership.
+    '--output=text', // Print the same lines as on the other engines, in every mode.
     `--strategy=${strategy.name}`,
-    ...(cluster === undefined ? [] : [`--cluster=${cluster}`, ...buildMembershipFlags(init)]),
+    `--course=${cluster === undefined}`,
+    ...(isNamedCluster(cluster) ? [`--cluster=${cluster}`, ...buildMembershipFlags(init)] : []),
     ...(clusterKey === undefined ? [] : [`--cluster-key=${clusterKey}`]),
     ...(tokenFile === undefined ? [] : [`--token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`--data=${data}`, '--forget-peers']),

@@ -102,6 +102,7 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     ...getNodeIdentity(control),
     version: '',
     cluster: '',
+    course: true,
     stalls: [],
     backlogCount: 0,
     backlogFull: false,

@@ -12,7 +12,6 @@ import { type Fault, faultDefinition, type LinkFault } from '../../scenario/faul
 import { getLinkSelectorDefinition, type LinkSelector } from '../../scenario/faults/link-selector.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { addedNodes, hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
-import { strategyOf } from '../../scenario/strategy.js';
 import { removeConflictingEntries } from '../../scenario/timeline/plan-timeline.js';
 import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
@@ -464,7 +463,7 @@ export class ShrinkSearch {
     const own = {
       ...scenario,
       programs: [],
-      strategy: strategyOf(scenario),
+      course: true,
       settings: { ...scenario.settings, ...BASELINE_SETTINGS },
     };
     const failures = await Promise.all(seeds.map((seed) => runTrial(own, { ...this.options, seed }).catch(String)));

@@ -9,17 +9,12 @@ import { LIMITS } from '../../../core/protocol/limits.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type Settings, settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
-import { validateClusterMember, validateClusterName } from '../../../node/option-checks.js';
+import { courseRequiredError, validateClusterMember, validateClusterName } from '../../../node/option-checks.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { catchError } from '../catch-error.js';
 import { controlsNodes, planChurn } from '../churn/churn.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../external/external-program.js';
-import {
-  checkEngine,
-  checkProgram,
-  externalProgramInClusterError,
-  MIXED_PROTOCOLS_MESSAGE,
-} from '../external/program-check.js';
+import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../external/program-check.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
@@ -216,7 +211,7 @@ function* clusterProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { cluster, programs, overrides, timeline } = scenario;
   if (cluster === undefined) return;
   yield* catchProblems(scenario, () => validateClusterName(cluster));
-  for (const where of programs) yield { where, message: externalProgramInClusterError(cluster).message };
+  for (const where of programs) yield { where, message: courseRequiredError('an external program', cluster).message };
   const check = (where: object, part: Pick<Partial<NodeOverride>, 'strategy'>, own: Partial<Settings> = {}) =>
     catchProblems(where, () => validateClusterMember(cluster, own, part.strategy === 'simple'));
   for (const part of [scenario, ...overrides]) yield* check(part, part, part.settings);

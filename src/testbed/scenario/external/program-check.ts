@@ -98,10 +98,3 @@ function checkPattern(key: string, source: string): void {
     throw invalidSetting(`${key} is not a valid regular expression: ${(error as Error).message}`);
   }
 }
-
-/** Returns the INVALID_SETTING error for a cluster in which a node runs an external program. */
-export function externalProgramInClusterError(cluster: string): PeersterError {
-  return invalidSetting(
-    `external programs cannot join cluster "${cluster}" because they use the protocol of the EPFL course; remove the programs or the cluster name`,
-  );
-}

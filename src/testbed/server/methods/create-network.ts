@@ -31,8 +31,8 @@ import {
   type ProgramAssignment,
 } from '../../scenario/external/external-program.js';
 import { checkEngine } from '../../scenario/external/program-check.js';
-import { findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
-import { EMPTY_SCENARIO, type Scenario } from '../../scenario/scenario.js';
+import { type ClusterConfig, findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
+import { EMPTY_SCENARIO, requiresCourseMode, type Scenario } from '../../scenario/scenario.js';
 import type { EngineKind, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toSortedJson } from '../../scenario/stable-names.js';
 import { strategiesOf, strategyOf } from '../../scenario/strategy.js';
@@ -250,7 +250,7 @@ function* readScenario(
     name: memory.network,
     engine,
     seed,
-    ...readClusterKeys(request),
+    ...readClusterKeys(request, policy),
     ...(yield* readGraph(request, engine, policy, memory)),
     settings: checkSettings(settings),
     links: readLinkSettings(links, request.defaultJitter && engine === 'emulated'),
@@ -319,7 +319,7 @@ function* scenarioFromFile(
     request.encrypted
   )
     throw invalidRequest(
-      'a network file can be combined only with name, engine, seed, strategy and cluster; omit the other options',
+      'a network file can be combined only with name, engine, seed, strategy, course and cluster; omit the other options',
     );
   const scenario = yield* parseWithinBudget(request, text, memory);
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
@@ -341,7 +341,10 @@ function* scenarioFromFile(
     name: memory.network,
     engine,
     seed,
-    cluster: readCluster(request) ?? scenario.cluster,
+    ...checkClusterKeys({
+      course: request.course || scenario.course,
+      cluster: readCluster(request) ?? scenario.cluster,
+    }),
     strategy,
     storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
     programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
@@ -387,12 +390,25 @@ function readCluster({ cluster }: CreateNetworkRequest): string | undefined {
   return cluster === '' ? undefined : validateClusterName(cluster);
 }
 
-function readClusterKeys(request: CreateNetworkRequest): Pick<Scenario, 'cluster' | 'membership' | 'encrypted'> {
-  const { join, membership, tags, encrypted } = request;
-  const keys = { cluster: readCluster(request), join, membership: membership || undefined, tags, encrypted };
+function readClusterKeys(
+  request: CreateNetworkRequest,
+  policy: ProgramPolicy,
+): Pick<Scenario, 'course' | 'cluster' | 'membership' | 'encrypted'> {
+  const { course, join, membership, tags, encrypted, nodes } = request;
+  const keys = { course, cluster: readCluster(request), join, membership: membership || undefined, tags, encrypted };
+  const config = resolveClusterConfig(checkClusterKeys(keys));
+  // The scenario omits the nodes that are not in the topology, but their options can imply the course mode too.
+  const hasCourseNode = nodes.some((node) =>
+    requiresCourseMode(readScenarioNode(node, node.name, readProgram(node.program, policy))),
+  );
+  return hasCourseNode && config.cluster === undefined ? { ...config, course: true } : config;
+}
+
+/** Returns the keys unchanged. Throws INVALID_SETTING if they contradict each other. */
+function checkClusterKeys<Keys extends ClusterConfig>(keys: Keys): Keys {
   const conflict = findClusterConfigConflict(keys);
   if (conflict !== undefined) throw invalidSetting(conflict);
-  return resolveClusterConfig(keys);
+  return keys;
 }
 
 function readSeed(requested: bigint | undefined): number | undefined {

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from peerster._program import Process
 from peerster.aio._grpc import run_blocking
 
 
-async def start_program(
-    command: Sequence[str], directory: str | Path | None = None, default_env: Mapping[str, str] | None = None
-) -> Process:
+async def start_program(command: Sequence[str], directory: str | Path | None = None) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
-    process = Process(command, directory, default_env)
+    process = Process(command, directory)
     await wait_until_ready(process)
     return process
 

@@ -11,10 +11,10 @@ from peerster.sync._grpc import run_blocking
 
 
 def start_program(
-    command: Sequence[str], directory: str | Path | None = None, default_env: Mapping[str, str] | None = None
+    command: Sequence[str], directory: str | Path | None = None
 ) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
-    process = Process(command, directory, default_env)
+    process = Process(command, directory)
     wait_until_ready(process)
     return process
 

@@ -145,10 +145,12 @@ class Network:
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
             settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
             strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the ``Path`` of a custom
-                strategy. Defaults to the network file's strategy, to mongering if there are external
-                nodes, and to tree otherwise.
+                strategy. Defaults to the network file's strategy, to mongering in the course mode, and to tree
+                otherwise.
+            course: If true, the nodes use the packets of the EPFL course (CS-438). A restart can then lose messages
+                (docs/concepts/course-mode.md). External nodes and simple mode imply this option.
             cluster: Name of the cluster that all nodes belong to (docs/concepts/clusters.md). Defaults to the network
-                file's cluster. Without a cluster, the nodes are compatible with the EPFL course.
+                file's cluster.
             join: Seeds of a self-organizing cluster, for example ``"n1"``. The nodes choose their own neighbors, so
                 omit ``topology``. ``await_converged`` waits until every node lists all members.
             membership: If true, the nodes keep member lists and detect failures over the links of ``topology``.

@@ -126,6 +126,7 @@ class Node:
         *,
         peers: str | Node | Sequence[str | Node] = (),
         strategy: StrategyName | os.PathLike[str] | None = None,
+        course: bool = False,
         cluster: str | None = None,
         join: str | Node | Sequence[str | Node] = (),
         cluster_key: str | Path | None = None,
@@ -145,8 +146,10 @@ class Node:
             peers: Initial peers, as nodes or gossip addresses.
             strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the ``Path`` of
                 a custom strategy (docs/guides/custom-strategies.md).
+            course: If true, the node uses the packets of the EPFL course (CS-438), and mongering by default. A restart
+                can then lose messages (docs/concepts/course-mode.md).
             cluster: Name of the cluster to join (docs/concepts/clusters.md). Defaults to ``"default"`` with ``join``
-                or ``cluster_key``. Otherwise, the node belongs to no cluster and is compatible with the EPFL course.
+                or ``cluster_key``.
             join: Seeds through which the node joins its cluster in the background, as nodes or gossip addresses.
             cluster_key: Path of a file from ``peerster cluster-key create``, which enables encryption.
             membership: Whether the node keeps a member list. Defaults to True with ``join``, and in a cluster without
@@ -171,6 +174,7 @@ class Node:
             "name": name,
             "peers": ",".join(addresses) or None,
             "strategy": None if strategy is None else os.fspath(strategy),
+            "course": course or None,
             "cluster": cluster,
             "join": ",".join(seeds) or None,
             "cluster-key": cluster_key,
@@ -181,7 +185,7 @@ class Node:
         command = [*find_program(program_path), "node", "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"]
         command += [f"--{flag}={value}" for flag, value in options.items() if value is not None]
         command += [f"--tag={key}={value}" for key, value in (tags or {}).items()]
-        process = start_program([*command, *flags], default_env={"PEERSTER_STRATEGY": "tree"})
+        process = start_program([*command, *flags])
         return cls(process.ready_message["uiAddress"], process=process)
 
     @property

@@ -812,6 +812,7 @@ class Node(google.protobuf.message.Message):
     OLDEST_OFFSET_FIELD_NUMBER: builtins.int
     STORAGE_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
+    COURSE_FIELD_NUMBER: builtins.int
     STALLS_FIELD_NUMBER: builtins.int
     MEMBERSHIP_FIELD_NUMBER: builtins.int
     ENCRYPTED_FIELD_NUMBER: builtins.int
@@ -844,7 +845,11 @@ class Node(google.protobuf.message.Message):
     have.
     """
     cluster: builtins.str
-    """The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course."""
+    """The name of the node's cluster. Empty if the node was started without cluster options."""
+    course: builtins.bool
+    """Whether the node is in the course mode, in which it uses the packets of the EPFL course (CS-438). That mode has no
+    epochs, topics or binary payloads. See docs/concepts/course-mode.md.
+    """
     encrypted: builtins.bool
     """True if the node encrypts and authenticates its gossip traffic with a cluster key."""
     newest_offset: builtins.int
@@ -901,6 +906,7 @@ class Node(google.protobuf.message.Message):
         oldest_offset: builtins.int = ...,
         storage: global___NodeStorage | None = ...,
         cluster: builtins.str = ...,
+        course: builtins.bool = ...,
         stalls: collections.abc.Iterable[global___ReplicationStall] | None = ...,
         membership: global___MembershipSummary | None = ...,
         encrypted: builtins.bool = ...,
@@ -910,7 +916,7 @@ class Node(google.protobuf.message.Message):
         backlog_full: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 

@@ -472,6 +472,7 @@ class Network(google.protobuf.message.Message):
     FAILURE_FIELD_NUMBER: builtins.int
     STRATEGY_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
+    COURSE_FIELD_NUMBER: builtins.int
     JOIN_FIELD_NUMBER: builtins.int
     MEMBERSHIP_FIELD_NUMBER: builtins.int
     ENCRYPTED_FIELD_NUMBER: builtins.int
@@ -502,7 +503,9 @@ class Network(google.protobuf.message.Message):
     strategy.
     """
     cluster: builtins.str
-    """The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course."""
+    """The name of the cluster that all nodes belong to. Empty if the network was created without cluster options."""
+    course: builtins.bool
+    """Whether the nodes are in the course mode, because the network selects that mode or uses a feature that implies it."""
     membership: builtins.bool
     """True if the nodes keep member lists and detect failures."""
     encrypted: builtins.bool
@@ -536,12 +539,13 @@ class Network(google.protobuf.message.Message):
         failure: builtins.str = ...,
         strategy: builtins.str = ...,
         cluster: builtins.str = ...,
+        course: builtins.bool = ...,
         join: collections.abc.Iterable[builtins.str] | None = ...,
         membership: builtins.bool = ...,
         encrypted: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["create_time", b"create_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "cluster", b"cluster", "create_time", b"create_time", "encrypted", b"encrypted", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
 
 global___Network = Network
 
@@ -1362,6 +1366,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     OPEN_EXISTING_FIELD_NUMBER: builtins.int
     TEMPORARY_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
+    COURSE_FIELD_NUMBER: builtins.int
     JOIN_FIELD_NUMBER: builtins.int
     MEMBERSHIP_FIELD_NUMBER: builtins.int
     TAGS_FIELD_NUMBER: builtins.int
@@ -1385,15 +1390,15 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     """
     network_file: builtins.str
     """The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
-    `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links`,
-    `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
+    `seed`, `strategy`, `course` and `cluster` override the values in the file. The `names`, `nodes`, `settings`,
+    `links`, `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
     start after its warm-up period.
     """
     strategy: builtins.str
     """Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
     docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
-    `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
-    started with `--allow-strategies`.
+    `tree`, or `mongering` in the course mode. Custom strategies require a server that was started with
+    `--allow-strategies`.
     """
     max_output_lines: builtins.int
     """Optional. The number of recent output lines to retain per node for ListOutputLines, limited to 100,000 lines across
@@ -1419,8 +1424,13 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     """
     cluster: builtins.str
     """Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
-    digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
-    are compatible with the EPFL course.
+    digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`.
+    """
+    course: builtins.bool
+    """Optional. Whether the nodes use the packets of the EPFL course (CS-438), with `mongering` as the default strategy. A
+    restart can then lose messages (see docs/concepts/course-mode.md). External programs, simple mode and `extensions=0`
+    in this request imply the course mode. Set the field to add such nodes later. Cannot be combined with `cluster`,
+    `join`, `membership` or `encrypted`.
     """
     membership: builtins.bool
     """Optional. If true, the nodes keep member lists and detect failures. Without `join`, their neighbors remain those of
@@ -1525,6 +1535,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         open_existing: builtins.bool = ...,
         temporary: builtins.bool = ...,
         cluster: builtins.str = ...,
+        course: builtins.bool = ...,
         join: collections.abc.Iterable[builtins.str] | None = ...,
         membership: builtins.bool = ...,
         tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
@@ -1534,7 +1545,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         default_jitter: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_default_seed", b"_default_seed"]) -> typing.Literal["default_seed"] | None: ...
     @typing.overload

@@ -33,6 +33,8 @@ interface AttachmentOptions {
   readonly leaseMs: number;
   /** Name of the node's cluster during the run, if any. */
   readonly cluster?: string | undefined;
+  /** Whether the node is in the course mode during the run. */
+  readonly course?: boolean | undefined;
   /** Whether the node runs membership over the links of the run. */
   readonly membership?: boolean;
   readonly tags?: Readonly<Record<string, string>>;
@@ -81,8 +83,9 @@ export class RunAttachment {
 
   /** Returns the options that override the startup options for the node's next instance. */
   getOverrides({ directories }: StartupOptions) {
-    const { settings, strategy, seed, hasStorage, cluster, membership = false, tags = {} } = this.options;
+    const { settings, strategy, seed, hasStorage, course, cluster, membership = false, tags = {} } = this.options;
     return {
+      course,
       cluster,
       // The run defines the links, and its other nodes do not have this node's key.
       membership,

@@ -37,7 +37,7 @@ import {
 import { type Fault, NodeState } from '../../../../gen/peerster/v1alpha/network.js';
 import { resolveClusterOptions } from '../../../../node/cluster-options.js';
 import type { NodeControl } from '../../../../node/control/node-control.js';
-import { validateClusterMember, validateClusterName } from '../../../../node/option-checks.js';
+import { findCourseFeature } from '../../../../node/option-checks.js';
 import { parseAddress } from '../../../../node/udp/addresses/address.js';
 import { createPeer } from '../../../../node/udp/addresses/address-book.js';
 import { resolveHosts } from '../../../../node/udp/addresses/hosts.js';
@@ -69,12 +69,16 @@ function attach(node: AttachableNode, request: AttachRequest) {
   if (lease < LEASE_LIMITS_MS.min || lease > LEASE_LIMITS_MS.max)
     throw invalidRequest(`invalid lease_duration ${lease} ms: must be between 1 s and 10 min`);
   const described = describeNode(node.current, VERSION);
-  const cluster = request.cluster === '' ? undefined : validateClusterName(request.cluster);
+  const cluster = request.cluster || undefined;
   const requested = settings(request.settings);
-  validateClusterMember(cluster, requested, request.strategy === 'simple');
-  const { membership, tags } = request;
-  resolveClusterOptions({ cluster, membership, tags }, true);
+  const { course, membership, tags } = request;
+  resolveClusterOptions(
+    { course, cluster, membership, tags },
+    true,
+    findCourseFeature(requested, request.strategy === 'simple'),
+  );
   node.attach({
+    course,
     cluster,
     membership,
     tags: validateTags(tags),

@@ -417,10 +417,15 @@ const fields = record('a network definition', {
     description:
       'Seed for all random choices. The --seed flag overrides this value. The default is 1, except on a server, which picks a random seed.',
   },
+  course: {
+    shape: bool,
+    description:
+      'If true, the nodes use the packets of the EPFL course, with mongering as the default strategy. A restart can then lose messages; see docs/concepts/course-mode.md. External programs, `profile`, the simple strategy and `extensions: false` imply this mode.',
+  },
   cluster: {
     shape: text,
     description:
-      'Name of the cluster that all nodes belong to. A cluster cannot have external programs. See docs/concepts/clusters.md. The default is `default` with `join`, `membership` or `encrypted`. Otherwise, the nodes are compatible with the EPFL course.',
+      'Name of the cluster that all nodes belong to. A cluster cannot have external programs. See docs/concepts/clusters.md. The default is `default` with `join`, `membership` or `encrypted`, and no name otherwise.',
   },
   join: {
     shape: checked(listOf(nodeName, 'one or more node names'), (seeds) =>
@@ -453,7 +458,7 @@ const fields = record('a network definition', {
   profile: {
     shape: profile,
     description:
-      'Course year that provides the default settings: 2018, 2019 or 2021. Every profile selects the mongering strategy. The acknowledgment timeout is 1 s in 2018, 10 s in 2019 and 3 s in 2021. The anti-entropy interval is 10 s in 2019 and 1 s in the other years. `settings` and `strategy` override the profile.',
+      'Course year that provides the default settings: 2018, 2019 or 2021. Every profile selects the course mode and the mongering strategy. The acknowledgment timeout is 1 s in 2018, 10 s in 2019 and 3 s in 2021. The anti-entropy interval is 10 s in 2019 and 1 s in the other years. `settings` and `strategy` override the profile.',
   },
   overrides: {
     shape: overrides,
@@ -467,7 +472,7 @@ const fields = record('a network definition', {
   strategy: {
     shape: strategy,
     description:
-      'Dissemination strategy: tree, mongering, simple, or a custom strategy module, for example ./my-strategy.ts or { module: ./my-strategy.ts, parameters: { fanOut: 3 } }. See docs/guides/custom-strategies.md. Default: tree, or mongering if there are external programs.',
+      'Dissemination strategy: tree, mongering, simple, or a custom strategy module, for example ./my-strategy.ts or { module: ./my-strategy.ts, parameters: { fanOut: 3 } }. See docs/guides/custom-strategies.md. Default: tree, or mongering in the course mode.',
   },
   links: { shape: links, description: 'Link faults, such as delay and packet loss, that are active from the start.' },
   warmUp: {
@@ -511,10 +516,19 @@ const fields = record('a network definition', {
 /**
  * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
  */
-export const network: YamlSchema<Scenario> = transform(checked(fields, findClusterConfigConflict), toScenario);
+export const network: YamlSchema<Scenario> = transform(
+  checked(fields, (keys) => findClusterConfigConflict({ ...keys, course: selectsCourse(keys) })),
+  toScenario,
+);
+
+type ParsedKeys = NonNullable<ReturnType<typeof fields.read>>;
+
+function selectsCourse(keys: ParsedKeys): boolean {
+  return keys.course === true || keys.profile !== undefined;
+}
 
 /** Converts the parsed keys into a scenario, using default values for omitted keys. */
-function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {
+function toScenario(parsed: ParsedKeys): Scenario {
   const {
     description: _,
     join,
@@ -534,7 +548,14 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
     ...(given as Partial<Scenario>),
-    ...resolveClusterConfig({ cluster: given.cluster, join, membership, tags, encrypted }),
+    ...resolveClusterConfig({
+      course: selectsCourse(parsed),
+      cluster: given.cluster,
+      join,
+      membership,
+      tags,
+      encrypted,
+    }),
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
     topology: graph?.topology ?? [],

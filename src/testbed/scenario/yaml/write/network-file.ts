@@ -111,6 +111,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
       name: omitDefault('', name),
       engine: engine === 'attached' ? undefined : omitDefault(defaultEngineFor(programs), engine),
       seed,
+      course: omitDefault(false, scenario.course),
       cluster: scenario.cluster,
       join: scenario.membership?.seeds,
       membership: scenario.membership?.seeds.length === 0 || undefined,
