@@ -37,7 +37,7 @@ describe('membership RPCs', () => {
     for (const start of calls)
       expect(await callError(start())).toMatchObject({
         code: Status.FAILED_PRECONDITION,
-        message: expect.stringMatching(/-join.*-membership/),
+        message: expect.stringMatching(/start it with --join=SEED \(/),
       });
     expect((await client.getNode({})).node).toMatchObject({ membership: undefined, encrypted: false });
   });

@@ -12,6 +12,7 @@ import {
 import { integerParser } from '../../src/cli/commander-command.js';
 import { UsageError } from '../../src/cli/io.js';
 import { createNodeParser } from '../../src/cli/node/flags.js';
+import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
 import { FakeIo, run } from './fake-io.js';
 import { parseFlags, parseNodeFlags } from './support/parse-flags.js';
 
@@ -131,8 +132,8 @@ const readWithEnv = (env: Record<string, string>, ...argv: string[]) => parseNod
 const read = (...argv: string[]) => readWithEnv({}, ...argv);
 
 describe('peerster node flags', () => {
-  test("the peerster node flags have the same defaults as the EPFL course's programs", () => {
-    expect(read()).toMatchObject({
+  test("with --course, the flags have the same defaults as the EPFL course's programs", () => {
+    expect(read('--course')).toMatchObject({
       gossipAddress: '127.0.0.1:5000',
       ui: { host: '127.0.0.1', port: 10_000, insecure: false },
       name: undefined,
@@ -158,7 +159,7 @@ describe('peerster node flags', () => {
   });
 
   test('the kebab-case names are equivalent to the names of the EPFL course', () => {
-    const documented = '--ui-port=1 --ui-addr=::1 --gui-port=2 --gossip-addr=127.0.0.1:3 --anti-entropy=4';
+    const documented = '--course --ui-port=1 --ui-addr=::1 --gui-port=2 --gossip-addr=127.0.0.1:3 --anti-entropy=4';
     const course = '-UIPort=1 -UIAddr=::1 -GUIPort=2 -gossipAddr=127.0.0.1:3 -antiEntropy=4';
     expect(read(...documented.split(' '))).toEqual(read(...course.split(' ')));
     const options = [...createNodeParser().options, ...createClientParser().options];
@@ -166,7 +167,7 @@ describe('peerster node flags', () => {
   });
 
   test('the -set flag overrides protocol settings, and the last value wins', () => {
-    expect(read('-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
+    expect(read('-course', '-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
       antiEntropy: 250,
       routeRumorInterval: 0,
       coin: 1,
@@ -174,7 +175,10 @@ describe('peerster node flags', () => {
   });
 
   test('-set accepts values with units, as network files do', () => {
-    expect(read('-set=coin=80%,antiEntropy=1.5 s').settings).toMatchObject({ coin: 0.8, antiEntropy: 1_500 });
+    expect(read('-course', '-set=coin=80%,antiEntropy=1.5 s').settings).toMatchObject({
+      coin: 0.8,
+      antiEntropy: 1_500,
+    });
   });
 
   test('-strategy accepts a built-in strategy name or a module path', () => {
@@ -194,8 +198,8 @@ describe('peerster node flags', () => {
   test('peerster node rejects a setting for a non-default strategy unless -strategy is given', () => {
     const message =
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add --strategy=mongering';
-    expect(() => readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
-    expect(() => read('-set=treeGraftTimeout=20')).toThrow(
+    expect(() => read('-set=coin=0.3')).toThrow(message);
+    expect(() => read('-course', '-set=treeGraftTimeout=20')).toThrow(
       /^setting treeGraftTimeout applies only to the tree strategy, .*; add --strategy=tree$/,
     );
     expect(read('-strategy=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
@@ -370,13 +374,13 @@ describe('the cluster flags of peerster node', () => {
     parseNodeFlags(flags.split(' ').filter(Boolean), env);
 
   test.for([
-    ['', undefined, false, 'mongering'],
+    ['', undefined, false, 'tree'],
     ['-join=a:1', 'default', true, 'tree'],
     ['-join=a:1 -peers=b:1 -cluster=red -strategy=mongering', 'red', true, 'mongering'],
     ['-cluster-key=key', 'default', true, 'tree'],
-    ['-cluster-key=key -peers=b:1', 'default', false, 'mongering'],
+    ['-cluster-key=key -peers=b:1', 'default', false, 'tree'],
     ['-cluster=red -peers=b:1 -membership', 'red', true, 'tree'],
-    ['-cluster=red -membership=false', 'red', false, 'mongering'],
+    ['-cluster=red -membership=false', 'red', false, 'tree'],
   ] as const)('"%s" selects cluster %s, membership %s and strategy %s', ([flags, cluster, membership, strategy]) => {
     expect(parseNode(flags)).toMatchObject({ cluster, membership, strategy });
   });
@@ -389,9 +393,35 @@ describe('the cluster flags of peerster node', () => {
     expect(() => parseNode('--json --output=none')).toThrow('cannot be combined');
   });
 
-  test('omits status lines only with membership and without -output', () => {
-    const flags = ['-join=a:1', '-join=a:1 -output=text', '-cluster=red -peers=b:1', ''];
-    expect(flags.map((each) => parseNode(each).printsStatus)).toEqual([false, true, true, true]);
+  test.for([
+    ['', false, 'tree'],
+    ['--gossip-addr=127.0.0.1:1 -UIPort=1 --strategy=mongering', false, 'mongering'],
+    ['--course', true, 'mongering'],
+    ['--course --strategy=tree', true, 'tree'],
+    ['-gossipAddr=127.0.0.1:1', true, 'mongering'],
+    ['--gossipAddr 127.0.0.1:1', true, 'mongering'],
+    ['-gossipAddr=127.0.0.1:1 --course=false', false, 'tree'],
+    ['-gossipAddr=127.0.0.1:1 --join=a:1', false, 'tree'],
+    ['-gossipAddr=127.0.0.1:1 --cluster-key=key', false, 'tree'],
+    ['--name=-gossipAddr', false, 'tree'],
+    ['--simple', true, 'simple'],
+    ['--strategy=simple', true, 'simple'],
+    ['--set=extensions=false', true, 'mongering'],
+  ] as const)('"%s" selects course %s and strategy %s', ([flags, course, strategy]) => {
+    expect(parseNode(flags)).toMatchObject({ course, strategy });
+  });
+
+  test.for(['--join=a:1', '--cluster=red', '--cluster-key=key', '--membership'])('rejects --course with %s', (flag) => {
+    expect(() => parseNode(`--course ${flag}`)).toThrow('--course cannot be combined with');
+  });
+
+  test('rejects the cluster name of plain nodes', () => {
+    expect(() => parseNode(`--cluster=${PLAIN_CLUSTER}`)).toThrow('invalid cluster name');
+  });
+
+  test('prints status lines only in the course mode or with -output', () => {
+    const flags = ['-join=a:1', '-join=a:1 -output=text', '-course', ''];
+    expect(flags.map((each) => parseNode(each).printsStatus)).toEqual([false, true, true, false]);
   });
 
   test('treats each tag flag as one tag, and rejects a key with two values in the variable', () => {

@@ -119,6 +119,7 @@ describe('peerster log', () => {
     corruptLog();
     await run('compact', data, '--skip-damaged');
     const node = await openUdpNode({
+      course: true,
       name: 'Ann',
       gossipAddress: '127.0.0.1:0',
       directories: { data },
@@ -152,7 +153,12 @@ describe('peerster log', () => {
     const textsIn = (directory: string) => openLog(openLogDirectory(directory)).read.texts;
 
     test('log backup copies the log and keys of a running node, with checksums that sha256sum verifies', async () => {
-      const node = await openUdpNode({ name: 'Ann', gossipAddress: '127.0.0.1:0', directories: { data } });
+      const node = await openUdpNode({
+        course: true,
+        name: 'Ann',
+        gossipAddress: '127.0.0.1:0',
+        directories: { data },
+      });
       const { status, out } = await run('backup', data, backup);
       node.close();
       await node.closed;

@@ -72,8 +72,8 @@ test.for([
   await expect(n1.send('hello', options)).rejects.toThrow(message);
 });
 
-test('a binary private message requires a cluster', async () => {
-  const node = (await openNetwork({ nodes: 2, topology: 'line' })).node('n1');
+test('the course mode refuses a binary private message', async () => {
+  const node = (await openNetwork({ nodes: 2, topology: 'line', course: true })).node('n1');
   for (const bestEffort of [false, true])
     await expect(node.send(BYTES, { destination: 'n2', bestEffort })).rejects.toMatchObject({
       reason: 'INVALID_STATE',

@@ -19,12 +19,12 @@ function send(app: Application, payload: string | Uint8Array, options = {}) {
 
 describe('the outputs of handlers', () => {
   test('an invalid best-effort send fails in the handler', async () => {
-    await using network = await openNetwork();
+    await using network = await openNetwork({ course: true });
     await using loop = new EventLoop(network);
     await loop.start(async (app) => {
       await send(app, 'valid');
       for (const payload of ['', 'é'.repeat(4_097), Uint8Array.of(1), Uint8Array.of(1)])
-        await expect(send(app, payload)).rejects.toThrow(/text|cluster/);
+        await expect(send(app, payload)).rejects.toThrow(/text|course mode/);
       await expect(send(app, 'a', { requestId: 'r' })).rejects.toThrow('best-effort');
     }, 'n1');
   });

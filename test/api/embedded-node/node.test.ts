@@ -108,7 +108,7 @@ describe('EmbeddedNode', () => {
   });
 
   test('EmbeddedNode.search yields each match and ends after the search timeout', async () => {
-    const node = await startNode('A', { settings: { searchTimeout: 50 } });
+    const node = await startNode('A', { course: true, settings: { searchTimeout: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
     const result = searchResult('file', new Uint8Array(32), [1], 2);

@@ -138,8 +138,8 @@ test('a node refuses invalid content and publishes nothing', async () => {
   expect(await toArray(ann.messages())).toEqual([]);
 });
 
-test('outside a cluster, topics and binary payloads are refused with an error that names the flag', async () => {
-  const ann = await startNode('Ann', { uiPort: 0 });
+test('in the course mode, topics and binary payloads are refused with an error that names the flag', async () => {
+  const ann = await startNode('Ann', { uiPort: 0, course: true });
   const client = connect(ann);
   const calls = [
     () => client.send(NUL),
@@ -149,7 +149,7 @@ test('outside a cluster, topics and binary payloads are refused with an error th
     () => list(client, 't'),
     () => ann.send(NUL),
   ];
-  for (const call of calls) await expect(call()).rejects.toThrow('-cluster=NAME');
+  for (const call of calls) await expect(call()).rejects.toThrow('without --course');
 });
 
 test('a binary private message survives a restart, and a best-effort message reaches only the open watch', async () => {

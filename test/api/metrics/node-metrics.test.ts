@@ -59,7 +59,7 @@ describe('node metrics', () => {
     const bob = await start('bob', { peers: [ann.node.info.gossipAddress] });
     await bob.node.ready();
     for (const text of ['one', 'two', 'three']) bob.node.command((node) => node.publish(text));
-    await expect.poll(() => ann.node.query((node) => node.nextId('bob'))).toBe(4);
+    await expect.poll(() => ann.node.query((node) => node.nextId(node.latestOriginOf('bob')))).toBe(4);
     const [there, here] = [await ann.scrape(), await bob.scrape()];
     expect(valueOf(here, 'peerster_messages_accepted_total', { kind: 'rumor', source: 'client' })).toBe(3);
     expect(valueOf(there, 'peerster_messages_accepted_total', { kind: 'rumor', source: 'peer' })).toBe(3);
@@ -87,7 +87,7 @@ describe('node metrics', () => {
   });
 
   test('the metrics contain no message text, and forged origins or peers do not create new time series', async () => {
-    const { node, probe, scrape } = await start('ann');
+    const { node, probe, scrape } = await start('ann', { course: true });
     const before = countSeries(await scrape());
     const attackers = await Promise.all(Array.from({ length: 20 }, () => openSocket()));
     const port = Number(node.info.gossipAddress.split(':')[1]);
@@ -104,6 +104,7 @@ describe('node metrics', () => {
   test('the metrics count retransmissions to an unresponsive peer', async () => {
     const silent = await openSocket();
     const { node, scrape } = await start('ann', {
+      course: true,
       peers: [`127.0.0.1:${silent.address().port}`],
       settings: { idRecoveryTimeout: 0, ackTimeout: 60_000, minRetransmitTimeout: 5, initialRetransmitTimeout: 5 },
     });
@@ -162,12 +163,16 @@ describe('health probes', () => {
   test('a node is live immediately and becomes ready once it can assign rumor IDs', async () => {
     const silent = await openSocket();
     const settings = { idRecoveryTimeout: 60_000 };
-    const { node, probe, scrape } = await start('ann', { peers: [`127.0.0.1:${silent.address().port}`], settings });
+    const { node, probe, scrape } = await start('ann', {
+      course: true,
+      peers: [`127.0.0.1:${silent.address().port}`],
+      settings,
+    });
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
     expect(await probe('/readyz')).toEqual([503, expect.stringContaining('cannot publish until a peer reports')]);
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(0);
     // Bob immediately sends a Status, which shows that ann has not used any IDs.
-    await start('bob', { peers: [node.info.gossipAddress] });
+    await start('bob', { course: true, peers: [node.info.gossipAddress] });
     await node.ready();
     expect(await probe('/readyz')).toEqual([200, 'ok\n']);
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(1);

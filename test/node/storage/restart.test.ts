@@ -3,6 +3,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
 import { compactLog } from '../../../src/node/storage/log/compact-log.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
@@ -31,24 +32,35 @@ async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void
   await node.storage?.saved();
 }
 
+/** Returns the expected result of `messagesOf` for three runs with one message each. */
+function threeRuns(isCourseMode: boolean): string[] {
+  return ['one', 'two', 'three'].map((text, at) => `${at} Ann ${isCourseMode ? at + 1 : 1} ${text}`);
+}
+
 /** Returns the node's messages, each formatted as `position origin id text`. */
 function messagesOf(node: UdpNode): string[] {
   const log = node.query((core) => core.log);
   return Array.from({ length: log.end - log.oldest }, (_, index) => {
     const { origin, id, text } = entryAt(log, log.oldest + index);
-    return `${log.oldest + index} ${origin} ${id} ${text}`;
+    return `${log.oldest + index} ${nodeNameOf(origin)} ${id} ${text}`;
   });
 }
 
-test('a restarted node keeps its log ID (incarnation) and continues its log', async () => {
-  const first = await start();
-  await publish(first, 'one', 'two');
-  await close(first);
-  const second = await start();
-  await publish(second, 'three');
-  expect(second.info.incarnation).toBe(first.info.incarnation);
-  expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
-});
+test.for([
+  { course: false, nextId: 1 },
+  { course: true, nextId: 3 },
+])(
+  'a restarted node keeps its log ID (incarnation) and continues its log (course: $course)',
+  async ({ course, nextId }) => {
+    const first = await start({ course });
+    await publish(first, 'one', 'two');
+    await close(first);
+    const second = await start({ course });
+    await publish(second, 'three');
+    expect(second.info.incarnation).toBe(first.info.incarnation);
+    expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 2 two', `2 Ann ${nextId} three`]);
+  },
+);
 
 test('WatchRumors resumes from a token that was issued before a restart', async () => {
   const first = await start();
@@ -159,79 +171,97 @@ test('a node rejects a data directory that belongs to a node with another name, 
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
 
-test('a node that starts from a copied data directory gets a new log ID (incarnation) and reuses no rumor ID that its peers have seen', {
-  tags: ['slow'],
-}, async () => {
-  const bob = await startBob();
-  const options = { peers: [bob.info.gossipAddress] };
-  const first = await start(options);
-  await publish(first, 'one');
-  await close(first);
-  cpSync(join(directory, 'data'), join(directory, 'backup'), { recursive: true });
-  const second = await start(options);
-  await publish(second, 'two');
-  await waitForMessages(bob, 2);
-  await close(second);
-  const restored = await start({ ...options, directories: { data: join(directory, 'backup') } });
-  await publish(restored, 'three');
-  expect(restored.info.incarnation).not.toBe(first.info.incarnation);
-  expect(messagesOf(restored)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
-});
+test.for([false, true])(
+  'a node that starts from a copied data directory gets a new log ID (incarnation) and reuses no rumor ID that its peers have seen (course: %s)',
+  {
+    tags: ['slow'],
+  },
+  async (course) => {
+    const bob = await startBob({ course });
+    const options = { course, peers: [bob.info.gossipAddress] };
+    const first = await start(options);
+    await publish(first, 'one');
+    await close(first);
+    cpSync(join(directory, 'data'), join(directory, 'backup'), { recursive: true });
+    const second = await start(options);
+    await publish(second, 'two');
+    await waitForMessages(bob, 2);
+    await close(second);
+    const restored = await start({ ...options, directories: { data: join(directory, 'backup') } });
+    // Only the course mode waits for the peers before it publishes.
+    if (!course) await waitForMessages(restored, 2);
+    await publish(restored, 'three');
+    expect(restored.info.incarnation).not.toBe(first.info.incarnation);
+    expect(messagesOf(restored)).toEqual(threeRuns(course));
+  },
+);
 
-test('a node detects a backup that was copied over its data directory, reuses no rumor ID, and resets watches', async () => {
-  const first = await start();
-  await publish(first, 'one');
-  await expect.poll(() => readdirSync(join(directory, 'data', 'log'))).toContain('00000001.index');
-  const backup = snapshot(join(directory, 'data')); // Take the backup while the node is running.
-  await publish(first, 'two', 'three');
-  const { resumeToken } = await (await startTestServer(first)).client.listMessages({});
-  await close(first);
-  backup.copyBack();
-  const warnings: string[] = [];
-  const second = await start({ onDiagnostic: (_, message) => void warnings.push(message) });
-  expect(warnings).toEqual([
-    expect.stringMatching(
-      /the log ends at offset 1 but previously reached offset 3, possibly because an old backup was copied over it/,
-    ),
-  ]);
-  await publish(second, 'four', 'five');
-  expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 4 four', '2 Ann 5 five']);
-  const texts = [];
-  for await (const { event } of (await startTestServer(second)).client.watchRumors({ resumeToken })) {
-    if (event?.$case === 'batch') texts.push(...event.value.messages.map(({ text }) => text));
-    if (texts.length === 3) break;
-  }
-  expect(texts).toEqual(['one', 'four', 'five']);
-  await close(second);
-  const third = await start();
-  expect(third.info.incarnation).toBe(second.info.incarnation);
-  // Peers may still deliver the lost messages "two" and "three".
-  expect(third.query((core) => core.rumors.lostOwnIds)).toHaveLength(1);
-  await publish(third, 'six');
-  expect(third.query(({ log }) => entryAt(log, 3))).toMatchObject({ origin: 'Ann', id: 6, text: 'six' });
-});
+test.for([
+  { course: false, nextId: 1 },
+  { course: true, nextId: 4 },
+])(
+  'a node detects a backup that was copied over its data directory, reuses no rumor ID, and resets watches (course: $course)',
+  async ({ course, nextId }) => {
+    const first = await start({ course });
+    await publish(first, 'one');
+    await expect.poll(() => readdirSync(join(directory, 'data', 'log'))).toContain('00000001.index');
+    const backup = snapshot(join(directory, 'data')); // Take the backup while the node is running.
+    await publish(first, 'two', 'three');
+    const { resumeToken } = await (await startTestServer(first)).client.listMessages({});
+    await close(first);
+    backup.copyBack();
+    const warnings: string[] = [];
+    const second = await start({ course, onDiagnostic: (_, message) => void warnings.push(message) });
+    expect(warnings).toEqual([
+      expect.stringMatching(
+        /the log ends at offset 1 but previously reached offset 3, possibly because an old backup was copied over it/,
+      ),
+    ]);
+    await publish(second, 'four', 'five');
+    expect(messagesOf(second)).toEqual(['0 Ann 1 one', `1 Ann ${nextId} four`, `2 Ann ${nextId + 1} five`]);
+    const texts = [];
+    for await (const { event } of (await startTestServer(second)).client.watchRumors({ resumeToken })) {
+      if (event?.$case === 'batch') texts.push(...event.value.messages.map(({ text }) => text));
+      if (texts.length === 3) break;
+    }
+    expect(texts).toEqual(['one', 'four', 'five']);
+    await close(second);
+    const third = await start({ course });
+    expect(third.info.incarnation).toBe(second.info.incarnation);
+    // Peers may still deliver the lost messages "two" and "three". With epochs, their IDs cannot be reused.
+    expect(third.query((core) => core.rumors.lostOwnIds)).toHaveLength(course ? 1 : 0);
+    await publish(third, 'six');
+    expect(third.query(({ log }) => entryAt(log, 3))).toMatchObject({ id: course ? 6 : 1, text: 'six' });
+  },
+);
 
-test('a node detects that its disk was rolled back when a peer has newer messages that the node published', {
-  tags: ['slow'],
-}, async () => {
-  const bob = await startBob();
-  const options = { peers: [bob.info.gossipAddress] };
-  const first = await start(options);
-  await publish(first, 'one');
-  await close(first);
-  const earlier = snapshot(join(directory, 'data'));
-  const second = await start(options);
-  await publish(second, 'two');
-  await waitForMessages(bob, 2);
-  await close(second);
-  earlier.rollBack();
-  const third = await start(options);
-  await publish(third, 'three');
-  expect(third.info.incarnation).not.toBe(first.info.incarnation);
-  expect(messagesOf(third)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
-  await close(third);
-  expect((await start(options)).info.incarnation).toBe(third.info.incarnation);
-});
+test.for([false, true])(
+  'a node detects that its disk was rolled back when a peer has newer messages that the node published (course: %s)',
+  {
+    tags: ['slow'],
+  },
+  async (course) => {
+    const bob = await startBob({ course });
+    const options = { course, peers: [bob.info.gossipAddress] };
+    const first = await start(options);
+    await publish(first, 'one');
+    await close(first);
+    const earlier = snapshot(join(directory, 'data'));
+    const second = await start(options);
+    await publish(second, 'two');
+    await waitForMessages(bob, 2);
+    await close(second);
+    earlier.rollBack();
+    const third = await start(options);
+    // Only the course mode waits for the peers before it publishes.
+    if (!course) await waitForMessages(third, 2);
+    await publish(third, 'three');
+    expect(third.info.incarnation).not.toBe(first.info.incarnation);
+    expect(messagesOf(third)).toEqual(threeRuns(course));
+    await close(third);
+    expect((await start(options)).info.incarnation).toBe(third.info.incarnation);
+  },
+);
 
 /**
  * Captures the files in a directory. Both restore functions overwrite the files in place, which preserves their
@@ -307,7 +337,7 @@ test('a node recovers messages lost to log damage from its neighbors, including 
   expect(await listTexts(restarted)).toEqual(before);
   await publish(restarted, 'new');
   await waitForMessages(bob, 17);
-  expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');
+  expect(messagesOf(bob).at(-1)).toBe('16 Ann 1 new');
 });
 
 test('the stored addresses of members keep their age across restarts, and expire while the node is stopped', {

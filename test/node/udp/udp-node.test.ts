@@ -191,7 +191,11 @@ describe('UdpNode', () => {
   });
 
   test('UdpNode.close releases the port, rejects further commands and ends pending waits', async () => {
-    const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
+    const node = await startUdpNode('A', {
+      course: true,
+      settings: { idRecoveryTimeout: 60_000 },
+      peers: ['127.0.0.1:9'],
+    });
     const waiting = captureAsyncError(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
     node.close();
@@ -203,7 +207,11 @@ describe('UdpNode', () => {
   });
 
   test("UdpNode.ready rejects when the caller's signal is aborted", async () => {
-    const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
+    const node = await startUdpNode('A', {
+      course: true,
+      settings: { idRecoveryTimeout: 60_000 },
+      peers: ['127.0.0.1:9'],
+    });
     const caller = new AbortController();
     const waiting = node.ready(caller.signal);
     caller.abort(new Error('enough'));
@@ -220,12 +228,14 @@ async function runEmptyStep(node: UdpNode): Promise<void> {
 
 const FILE_BYTES = 3_000_000;
 
-const nextId = (node: UdpNode, origin: string): number => node.query((core) => core.nextId(origin));
+const nextId = (node: UdpNode, origin: string): number =>
+  node.query((core) => core.nextId(core.latestOriginOf(origin)));
 
 describe('a paused UdpNode', () => {
   test('UdpNode rejects commands while paused and processes queued datagrams on resume', async () => {
     let deliver: OnDatagram = () => {};
     const ann = await startUdpNode('ann', {
+      course: true,
       wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }),
     });
     ann.pause();
@@ -286,7 +296,7 @@ async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 test('a 5-byte datagram from an unvalidated peer triggers only one small reply in 100 anti-entropy periods', {
   tags: ['slow'],
 }, async () => {
-  const node = await startUdpNode('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
+  const node = await startUdpNode('target', { course: true, settings: { antiEntropy: 10, ackTimeout: 50 } });
   for (let at = 0; at < 250; at++) node.command((core) => core.publish('x'.repeat(1_000)));
   const socket = createSocket('udp4');
   onTestFinished(() => void socket.close());

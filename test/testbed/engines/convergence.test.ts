@@ -1,6 +1,7 @@
 // Tests the convergence check, including crashed, paused and removed nodes.
 
 import { expect, test } from 'vitest';
+import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
 import type { ScenarioRunner } from '../../../src/testbed/runner/scenario-runner.js';
@@ -23,6 +24,10 @@ async function openLine(): Promise<ScenarioRunner> {
   return openScenario(scenario, { seed: 1 });
 }
 
+function findOrigin(engine: Engine, node: number): string {
+  return engine.vector(node).find(({ identifier }) => nodeNameOf(identifier) === engine.names[node])!.identifier;
+}
+
 function haveTheSameVector(engine: Engine): boolean {
   const vectors = engine.names.map(
     (_, node) => new Map(engine.vector(node).map(({ identifier, nextId }) => [identifier, nextId])),
@@ -36,11 +41,12 @@ test('a network converges once every node has every message, even with route rum
   const isConverged = makeConvergenceCheck(engine, texts);
   expect([isConverged(), haveTheSameVector(engine)]).toEqual([true, false]);
   const id = await engine.publish(0, 'hello');
+  const origin = findOrigin(engine, 0);
   expect(isConverged()).toBe(false);
   expect(await engine.time.until(isConverged, 60_000)).toBe(true);
-  expect(engine.names.every((_, node) => engine.nextId(node, 'n0') > id)).toBe(true);
+  expect(engine.names.every((_, node) => engine.nextId(node, origin) > id)).toBe(true);
   expect(haveTheSameVector(engine)).toBe(false);
-  expect(texts.nextIds()).toEqual(new Map([['n0', id + 1]]));
+  expect(texts.nextIds()).toEqual(new Map([[origin, id + 1]]));
 });
 
 test('the convergence check ignores a message while only crashed nodes have it', async () => {
@@ -48,10 +54,11 @@ test('the convergence check ignores a message while only crashed nodes have it',
   await engine.time.until(() => false, 1_000);
   const isConverged = makeConvergenceCheck(engine, texts);
   const id = await engine.publish(0, 'hello');
+  const origin = findOrigin(engine, 0);
   await engine.crash(0);
   expect([isConverged(), texts.nextIds().size]).toEqual([true, 0]);
   await engine.restart(0, 'kept');
-  expect([isConverged(), texts.nextIds()]).toEqual([false, new Map([['n0', id + 1]])]);
+  expect([isConverged(), texts.nextIds()]).toEqual([false, new Map([[origin, id + 1]])]);
   expect(await engine.time.until(isConverged, 60_000)).toBe(true);
   await engine.crash(0);
   await engine.crash(7);

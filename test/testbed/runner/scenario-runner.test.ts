@@ -152,7 +152,7 @@ end: 3 s`);
 
   test('a run continues if a node crashes before it can publish its message', async () => {
     const { report, result } = await run(
-      `${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
+      `${RING}course: true\ntimeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
     );
     expect([report.rumors, result.outcome]).toEqual([1, 'PASS']);
   });

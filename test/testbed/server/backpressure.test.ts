@@ -9,9 +9,10 @@ import { startTestNetwork, type TestServer } from './test-server.js';
 const texts = Array.from({ length: 50 }, (_, index) => `message ${index}`);
 
 /** Starts three nodes with logs of 200 entries. The node n1 has heard from its neighbors. */
-async function start(strategy = 'tree'): Promise<TestServer> {
+async function start(strategy = 'tree', course = false): Promise<TestServer> {
   const server = await startTestNetwork('complete', 3, {
     strategy,
+    course,
     settings: { maxLogEntries: 200 },
     links: { delay: { distribution: { $case: 'constant', value: toDuration(10) } }, loss: 0 },
   });
@@ -89,7 +90,8 @@ test.each([
   ['readiness', '', 'asking its peers'],
   ['a route', 'absent', 'searching for a route'],
 ])('the timeout ends the wait for %s', async (_, destination, activity) => {
-  const { node, networks } = await start();
+  // Only a node in the course mode waits for its peers after a restart.
+  const { node, networks } = await start('tree', destination === '');
   if (destination === '')
     await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   await expect(node('n1').sendMessage({ text: 'x', destination, timeout: toDuration(5) })).rejects.toMatchObject({

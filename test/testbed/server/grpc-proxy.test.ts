@@ -138,10 +138,10 @@ test('AwaitConverged also waits for a message that a remote node has published b
       nextId: (at, origin) => (isReported ? nextId(at, origin) : 1),
     };
   });
-  await node('n1').sendMessage({ text: 'hello' });
+  const { epoch } = await node('n1').sendMessage({ text: 'hello' });
   const waiting = networks.awaitConverged({ timeout: toDuration(20_000) });
   await node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 1 }] });
   isReported = true;
   await node('n2').sendMessage({ text: 'told' });
-  expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
+  expect((await waiting).versionVector).toContainEqual({ origin: 'n1', epoch, lastId: 1 });
 });

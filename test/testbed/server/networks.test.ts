@@ -335,7 +335,11 @@ test.each([
 
 test("initial and added nodes can override the network's strategy", async () => {
   const { networks, node } = await startTestServer();
-  await networks.createNetwork({ ...networkRequest('ring', 3), nodes: [{ name: 'n2', strategy: 'simple' }] });
+  await networks.createNetwork({
+    ...networkRequest('ring', 3),
+    strategy: 'tree',
+    nodes: [{ name: 'n2', strategy: 'simple' }],
+  });
   await networks.addNodes({ nodes: [{ name: 'late', strategy: 'simple' }, { name: 'usual' }] });
   const strategies = await Promise.all(
     ['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.strategy),

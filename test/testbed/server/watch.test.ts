@@ -38,7 +38,7 @@ test('WatchNetwork streams delivery, node, link and fault events in order', asyn
     }),
   );
   expect((await watch.next()).event?.$case).toBe('subscribed');
-  await node('n1').sendMessage({ text: 'hello' });
+  const { epoch } = await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
   await networks.crashNodes({ nodes: { names: ['n2'] } });
   await networks.removeLinks({ links: [{ a: 'n1', b: 'n2' }] });
@@ -46,8 +46,8 @@ test('WatchNetwork streams delivery, node, link and fault events in order', asyn
   await networks.healFaults({});
   const events = await collect(watch, 6);
   expect(events.map(({ node: at, payload }) => [at, payload])).toEqual([
-    ['n1', { $case: 'accepted', value: { origin: 'n1', id: 1, sender: '' } }],
-    ['n2', { $case: 'accepted', value: { origin: 'n1', id: 1, sender: 'n1' } }],
+    ['n1', { $case: 'accepted', value: { origin: 'n1', epoch, id: 1, sender: '' } }],
+    ['n2', { $case: 'accepted', value: { origin: 'n1', epoch, id: 1, sender: 'n1' } }],
     ['n2', { $case: 'change', value: NodeChange.NODE_CHANGE_CRASHED }],
     ['n1', { $case: 'link', value: { peer: 'n2', up: false } }],
     ['', { $case: 'fault', value: { id: 'f', active: true } }],

@@ -1,0 +1,52 @@
+// Tests plain nodes on real sockets, and the messages for nodes and data directories of different modes.
+
+import { expect, test } from 'vitest';
+import { makeTestDirectory } from '../../support/test-directory.js';
+import { startNode } from './test-nodes.js';
+
+const { path: data } = makeTestDirectory();
+
+test('a peer receives a message that a restarted plain node published before it had any peer', async () => {
+  const bob = await startNode('Bob');
+  for (const text of ['hello', 'again']) {
+    const ann = await startNode('Ann');
+    const sent = await ann.send(text);
+    await ann.addPeer(bob);
+    await bob.awaitMessage(sent);
+    await ann.close();
+  }
+  const watch = bob.watch({ from: 'beginning' });
+  expect([await watch.next(), await watch.next()]).toMatchObject([
+    { value: { text: 'hello' } },
+    { value: { text: 'again' } },
+  ]);
+});
+
+test('a plain node closes without an error if its only peer never responded', { tags: ['slow'] }, async () => {
+  const ann = await startNode('Ann', { peers: ['127.0.0.1:9'] });
+  await ann.send('hello');
+  await expect(ann.close()).resolves.toBeUndefined();
+});
+
+test.for([
+  [{}, { course: true }, 'start both nodes with --course or neither'],
+  [{ course: true }, {}, 'start both nodes with --course or neither'],
+  [{}, { cluster: 'default' }, 'start this node with --join=SEED ('],
+  [{ cluster: 'default' }, {}, 'start the sender with --join=SEED ('],
+] as const)(
+  'a node with the options %j names the remedy if a node with %j contacts it',
+  async ([own, other, remedy]) => {
+    const warnings: string[] = [];
+    const ann = await startNode('Ann', { ...own, onDiagnostic: (_, message) => void warnings.push(message) });
+    await startNode('Bob', { ...other, peers: [ann] });
+    await expect.poll(() => warnings).toEqual([expect.stringContaining(remedy)]);
+    expect(warnings[0]).not.toContain('--cluster');
+  },
+);
+
+test("a node in the course mode refuses a plain node's data directory", async () => {
+  await (await startNode('Ann', { directories: { data } })).close();
+  await expect(startNode('Ann', { course: true, directories: { data } })).rejects.toThrow(
+    'was created in the default mode and cannot be used in the course mode; start the node without --course',
+  );
+});
