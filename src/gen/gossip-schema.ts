@@ -12,6 +12,8 @@ export const GOSSIP_SCHEMA = {
     7: ['search_request', 'SearchRequest'],
     8: ['search_reply', 'SearchReply'],
     13: ['keepalive', 'Keepalive'],
+    14: ['cluster', 'text'],
+    15: ['packet', 'GossipPacket'],
     16: ['bundle', 'RumorBundle'],
     17: ['tree', 'TreeStatus'],
     20: ['strategy_message', 'StrategyMessage'],
@@ -26,6 +28,7 @@ export const GOSSIP_SCHEMA = {
     29: ['sequence', 'uint32'],
     30: ['fragment', 'Fragment'],
     31: ['path_probe', 'PathProbe'],
+    32: ['version', 'uint32'],
   },
   MemberUpdate: {
     3: ['records', 'MemberRecord'],

@@ -1,5 +1,5 @@
 // Converts between packets and datagrams. A datagram is a protobuf GossipPacket that contains exactly one message
-// (proto/peerster/v1/gossip.proto). The entry points are `decode` and `encode`.
+// (proto/peerster/v1/gossip.proto) or is an envelope (envelope.ts). The entry points are `decode` and `encode`.
 //
 // Frequent messages have handwritten readers and writers: rumors, bundles and tree packets in this file, and Status
 // packets in status-message.ts. All other messages are described by field tables in message-format.ts.
@@ -13,6 +13,7 @@
 // one scratch buffer, which is safe because the codec is synchronous.
 
 import { bytesEqual } from '../core/hashing/hash.js';
+import { CLUSTER_PROTOCOL_VERSION } from '../core/protocol/cluster.js';
 import {
   type Content,
   contentSize,
@@ -45,7 +46,8 @@ import {
   withSequence,
 } from '../core/protocol/packet.js';
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
-import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
+import { CLUSTER_MARKER, encryptedKindOf, readClusterHeader } from './cluster-header.js';
+import { readEnvelope } from './envelope.js';
 import { type Fragment, isValidFragment } from './fragments.js';
 import { readMemberUpdate, writeMemberUpdate } from './member-message.js';
 import {
@@ -142,7 +144,7 @@ const reader = new ProtobufReader();
 const MAX_LOOP_COPY_BYTES = 256;
 
 /**
- * Decodes a datagram. This function never throws. It skips the header of any cluster, so a node must call
+ * Decodes a datagram. This function never throws. It opens the envelope of any cluster, so a node must call
  * `checkClusterHeader` first.
  *
  * The block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
@@ -156,10 +158,18 @@ export function decode(bytes: Uint8Array, dialect: Dialect, isShared = false): W
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
   if (bytes[0] === CLUSTER_MARKER) {
     if (encryptedKindOf(bytes) !== undefined) return 'no-key';
-    const header = readClusterHeader(bytes);
-    if (header?.format !== PLAIN_FORMAT) return header === undefined ? 'malformed' : 'unknown-kind';
+    return readClusterHeader(bytes) === undefined ? 'malformed' : 'unknown-kind';
   }
-  reader.open(bytes, packetOffset(bytes), bytes.length);
+  const envelope = readEnvelope(bytes);
+  if (envelope === undefined) return decodePacket(bytes, dialect, isShared);
+  if (envelope.version !== CLUSTER_PROTOCOL_VERSION) return 'unknown-kind';
+  return decodePacket(bytes.subarray(envelope.start, envelope.end), dialect, isShared);
+}
+
+/** Decodes a nested, decrypted or reassembled packet like `decode`. Such a packet cannot be an envelope (N2). */
+export function decodePacket(bytes: Uint8Array, dialect: Dialect, isShared = false): WirePacket | DropReason {
+  if (bytes.length > LIMITS.datagramBytes) return 'oversize';
+  reader.open(bytes, 0, bytes.length);
   let field = 0;
   let messages = 0;
   let offset = 0;
@@ -180,8 +190,7 @@ export function decode(bytes: Uint8Array, dialect: Dialect, isShared = false): W
     } else reader.skip(tag, FIELDS);
   }
   if (reader.malformed) return 'malformed';
-  if (messages !== 1)
-    return messages === 0 && bytes.length > packetOffset(bytes) ? 'unknown-kind' : 'bad-message-count';
+  if (messages !== 1) return messages === 0 && bytes.length > 0 ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, offset, end);
   const packet = readMessage(field, dialect, isShared);
   if (reader.malformed) return 'malformed';

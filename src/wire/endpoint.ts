@@ -7,11 +7,11 @@
 // encryption/encryption-layer.ts.
 
 import { Node, type NodeOptions } from '../core/node.js';
-import { clusterHeaderBytes, hasOtherVersion, typeOfFormat } from '../core/protocol/cluster.js';
+import { hasOtherVersion, PACKET_TYPE, typeOfFormat } from '../core/protocol/cluster.js';
 import type { ClockWarning, ExpiredAddress, Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
-import { type LimitName, SAFE_PACKET_BYTES, STANDARD_BUNDLE_BYTES } from '../core/protocol/limits.js';
+import { LIMITS, type LimitName, SAFE_PACKET_BYTES, STANDARD_BUNDLE_BYTES } from '../core/protocol/limits.js';
 import {
   Capability,
   type Checkpoint,
@@ -20,18 +20,12 @@ import {
   type Rumor,
   type TreeStatus,
 } from '../core/protocol/packet.js';
-import {
-  checkClusterHeader,
-  createVersionNotice,
-  PLAIN_FORMAT,
-  withClusterHeader,
-  withoutClusterHeader,
-} from './cluster-header.js';
+import { checkClusterHeader } from './cluster-header.js';
 import {
   type Bundle,
   bundle,
   cacheEncoding,
-  decode,
+  decodePacket,
   encode,
   encodedSize,
   isPathPacket,
@@ -44,6 +38,7 @@ import {
 import type { EncryptionOptions } from './encryption/cipher-suite.js';
 import { EncryptionLayer } from './encryption/encryption-layer.js';
 import { ENCRYPTION_OVERHEAD_BYTES } from './encryption/format.js';
+import { createVersionNotice, sizeWithEnvelope, withEnvelope, withoutEnvelope } from './envelope.js';
 import { counterLabelOf, type PacketCounters } from './packet-counters.js';
 import { PathLayer } from './path-layer.js';
 
@@ -87,7 +82,9 @@ export class Endpoint implements Outbox {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     if (this.encryption === undefined) {
       const rejection = checkClusterHeader(bytes, this.options.cluster, from);
-      return rejection === undefined ? this.onPlaintext(bytes, from, bytes.length, now) : this.reject(rejection, now);
+      if (rejection !== undefined) return this.reject(rejection, now);
+      if (bytes.length > LIMITS.datagramBytes) return this.drop('oversize', from, bytes.length);
+      return this.onPlaintext(withoutEnvelope(bytes), from, bytes.length, now);
     }
     this.node.advanceTo(now);
     const plaintext = this.encryption.receive(bytes, from);
@@ -95,12 +92,12 @@ export class Endpoint implements Outbox {
     else if (plaintext !== undefined) this.onPlaintext(plaintext, from, bytes.length, now);
   }
 
-  /** Reports a datagram with an unacceptable header, and refuses an unencrypted packet of another version (N9). */
+  /** Reports a datagram of another cluster or format, and refuses an unencrypted packet of another version (N9). */
   private reject(event: NodeEvent, now: number): void {
     this.emit(event);
     if (event.kind !== 'dropped' || event.header === undefined) return;
     const { header, from } = event;
-    if (!hasOtherVersion(header, this.options.cluster) || typeOfFormat(header.format) !== PLAIN_FORMAT) return;
+    if (!hasOtherVersion(header, this.options.cluster) || typeOfFormat(header.format) !== PACKET_TYPE) return;
     if (now - this.versionNoticeSentAt < MIN_VERSION_NOTICE_INTERVAL_MS) return;
     this.versionNoticeSentAt = now;
     this.options.host.send(createVersionNotice(header.cluster), from);
@@ -108,10 +105,14 @@ export class Endpoint implements Outbox {
 
   /** Decodes the contents of a datagram of `size` bytes and passes the packet to the node. */
   private onPlaintext(bytes: Uint8Array, from: Peer, size: number, now: number): void {
-    const packet = decode(bytes, this.node.peers.dialect(from), bytes.buffer.byteLength <= MAX_SHARED_BUFFER_BYTES);
+    const packet = decodePacket(
+      bytes,
+      this.node.peers.dialect(from),
+      bytes.buffer.byteLength <= MAX_SHARED_BUFFER_BYTES,
+    );
     if (typeof packet === 'string') return this.drop(packet, from, size);
     this.options.counters.countIn(counterLabelOf(packet), size);
-    if (isRumor(packet)) this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
+    if (isRumor(packet)) this.sendQueue.cacheReceived(packet, bytes);
     this.node.advanceTo(now);
     if (isPathPacket(packet)) receivePathPacket(this.node, this.paths, packet, from, size);
     else receiveDatagram(this.node, packet, from, size);
@@ -119,7 +120,7 @@ export class Endpoint implements Outbox {
 
   /** Sends an encoded packet in one datagram. */
   private sendWhole(packet: WirePacket, bytes: Uint8Array, to: Peer): void {
-    if (this.encryption === undefined) this.transmit(withClusterHeader(bytes, this.options.cluster), to, packet);
+    if (this.encryption === undefined) this.transmit(withEnvelope(bytes, this.options.cluster), to, packet);
     else this.encryption.send(packet, bytes, to);
   }
 
@@ -201,9 +202,11 @@ export class Endpoint implements Outbox {
   }
 }
 
-/** Returns the number of bytes by which a datagram is larger than the packet that it carries. */
+/** Returns the maximum number of bytes by which a datagram is larger than the packet that it carries. */
 export function datagramOverheadBytes(cluster: string | undefined, isEncrypted: boolean): number {
-  return isEncrypted ? ENCRYPTION_OVERHEAD_BYTES : clusterHeaderBytes(cluster);
+  return isEncrypted
+    ? ENCRYPTION_OVERHEAD_BYTES
+    : sizeWithEnvelope(LIMITS.datagramBytes, cluster) - LIMITS.datagramBytes;
 }
 
 /**

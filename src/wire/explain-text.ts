@@ -118,8 +118,8 @@ function dialectLine({ senderDialect, capabilities, dialect }: Explanation): str
     : `dialect: course, with extensions (capabilities ${capabilities})`;
 }
 
-function dispositionLine({ disposition, header }: Explanation): string {
+function dispositionLine({ disposition, cluster }: Explanation): string {
   return disposition.dropped
     ? `dropped: ${disposition.reason}: ${disposition.message}`
-    : `accepted${header === undefined ? '' : ` in cluster "${header.cluster}"`}: ${disposition.kind}`;
+    : `accepted${cluster === undefined ? '' : ` in cluster "${cluster}"`}: ${disposition.kind}`;
 }

@@ -2,12 +2,12 @@
 // this file records byte offsets and reports where and why a datagram is malformed.
 
 import { bytesEqual, toHex } from '../core/hashing/hash.js';
-import type { ClusterHeader } from '../core/protocol/cluster.js';
+import { CLUSTER_PROTOCOL_VERSION, type ClusterHeader } from '../core/protocol/cluster.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { FRAGMENT_DATA_BYTES, LIMITS } from '../core/protocol/limits.js';
 import { type Dialect, isStatusPacket, statusOf } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validation.js';
-import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
+import { CLUSTER_MARKER, encryptedKindOf, readClusterHeader } from './cluster-header.js';
 import { decode, isPathPacket, type MessageKind, messageKindOf, unbundle, type WirePacket } from './codec.js';
 import {
   COUNTER_BYTES,
@@ -19,6 +19,7 @@ import {
   PREFIX_BYTES,
   readUint32,
 } from './encryption/format.js';
+import { ENVELOPE_FIELD_NUMBERS, type Envelope, readEnvelope } from './envelope.js';
 import { findField, isMessageName, type KnownField, type MessageName } from './explain-schema.js';
 import { MAX_FRAGMENTS } from './fragments.js';
 import { type JsonPacket, parseJsonPacket } from './json-packets.js';
@@ -27,7 +28,9 @@ import { type JsonPacket, parseJsonPacket } from './json-packets.js';
 export interface Explanation {
   /** Size of the datagram, in bytes. */
   readonly bytes: number;
-  /** The cluster header, if the datagram has one. Only the members of that cluster accept the datagram. */
+  /** The cluster name, if the datagram is an envelope. Only the members of that cluster accept the datagram. */
+  readonly cluster?: string;
+  /** The cluster header, if the datagram has one. */
   readonly header?: ClusterHeader;
   /** The visible part of a datagram of an encrypted cluster. Such a datagram has no `fields`. */
   readonly encrypted?: EncryptedDatagram;
@@ -74,18 +77,23 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
     return { bytes: bytes.length, ...(header !== undefined && { header }), encrypted, ...unreadable, disposition };
   }
   const headerError = oversize ? undefined : findHeaderError(bytes, header);
-  const fields = oversize || headerError !== undefined ? [] : parser.packet();
+  const envelope = oversize ? undefined : readEnvelope(bytes);
+  const fields = oversize || headerError !== undefined ? [] : parser.packet(envelope !== undefined);
   const packet = headerError?.reason ?? decode(bytes, dialect);
   const json = parseJsonPacket(bytes);
   const status = typeof packet === 'object' ? unbundle(packet).filter(isStatusPacket).map(statusOf)[0] : undefined;
   return {
     bytes: bytes.length,
     ...(header !== undefined && { header }),
+    ...(envelope !== undefined && { cluster: envelope.cluster }),
     fields,
     dialect,
     senderDialect: status?.dialect ?? null,
     capabilities: status?.capabilities ?? 0,
-    disposition: headerError ?? dispositionOf(packet, fields, parser, bytes.length),
+    disposition:
+      headerError ??
+      (envelope && findEnvelopeError(envelope)) ??
+      dispositionOf(packet, packetFieldsOf(fields), parser, bytes.length),
     ...(json !== undefined && { json }),
   };
 }
@@ -107,7 +115,7 @@ function findHeaderError(
   bytes: Uint8Array,
   header: ClusterHeader | undefined,
 ): (Disposition & { dropped: true }) | undefined {
-  if (bytes[0] !== CLUSTER_MARKER || header?.format === PLAIN_FORMAT) return undefined;
+  if (bytes[0] !== CLUSTER_MARKER) return undefined;
   if (followsHello(bytes) || header?.format === EncryptedFormat.hello)
     return {
       dropped: true,
@@ -118,13 +126,28 @@ function findHeaderError(
     ? {
         dropped: true,
         reason: 'malformed',
-        message: 'at byte 0: the cluster header is truncated or has an invalid name',
+        message: 'at byte 0: the cluster header is truncated or has an invalid type or name',
       }
     : {
         dropped: true,
         reason: 'unknown-kind',
         message: `the cluster header has the unsupported format ${header.format}`,
       };
+}
+
+function findEnvelopeError({ version, isNotice }: Envelope): Disposition | undefined {
+  const isSupported = version === CLUSTER_PROTOCOL_VERSION;
+  if (isSupported && !isNotice) return undefined;
+  const message = isNotice
+    ? `the envelope has no packet, so it is a version notice for cluster protocol version ${version}`
+    : `the envelope has the unsupported cluster protocol version ${version}`;
+  return { dropped: true, reason: isSupported ? 'bad-message-count' : 'unknown-kind', message };
+}
+
+/** Returns the fields of the nested packet if `fields` belong to an envelope, and otherwise `fields`. */
+function packetFieldsOf(fields: readonly ExplainedField[]): readonly ExplainedField[] {
+  const nested = fields.find(({ number }) => number === ENVELOPE_FIELD_NUMBERS.packet)?.value;
+  return nested !== undefined && 'message' in nested ? nested.fields : fields;
 }
 
 function dispositionOf(
@@ -213,6 +236,7 @@ const WIRE_TYPE_NAMES: readonly (WireTypeName | undefined)[] = [
   undefined,
   'fixed32',
 ];
+const ENVELOPE_FIELDS: readonly number[] = Object.values(ENVELOPE_FIELD_NUMBERS);
 const MAX_UINT32 = 2n ** 32n - 1n;
 const MAX_UINT53 = BigInt(Number.MAX_SAFE_INTEGER);
 const MAX_UINT64 = 2n ** 64n - 1n;
@@ -231,21 +255,20 @@ class DatagramParser {
   ) {}
 
   /** Parses the datagram and returns its fields, up to the first error. */
-  packet(): readonly ExplainedField[] {
-    this.position = packetOffset(this.bytes);
-    return this.fields('GossipPacket', this.bytes.length);
+  packet(isEnvelope: boolean): readonly ExplainedField[] {
+    return this.fields('GossipPacket', this.bytes.length, isEnvelope);
   }
 
-  private fields(message: MessageName, end: number): readonly ExplainedField[] {
+  private fields(message: MessageName, end: number, isEnvelope = false): readonly ExplainedField[] {
     const fields: ExplainedField[] = [];
     while (this.position < end && this.failure === undefined) {
-      const field = this.field(message, end);
+      const field = this.field(message, end, isEnvelope);
       if (field !== undefined) fields.push(field);
     }
     return fields;
   }
 
-  private field(message: MessageName, end: number): ExplainedField | undefined {
+  private field(message: MessageName, end: number, isEnvelope: boolean): ExplainedField | undefined {
     const offset = this.position;
     const tag = Number(this.varint(end, MAX_UINT32, 'a tag'));
     const number = Math.floor(tag / 8);
@@ -253,7 +276,9 @@ class DatagramParser {
     if (this.failure !== undefined) return undefined;
     if (number === 0) return this.fail(offset, 'invalid field number 0');
     if (wireType === undefined) return this.fail(offset, `unsupported wire type ${tag % 8}`);
-    const known = findField(message, number, this.dialect);
+    // Nodes skip the fields of an envelope in every other packet, which also bounds the depth of the recursion.
+    const isSkipped = message === 'GossipPacket' && !isEnvelope && ENVELOPE_FIELDS.includes(number);
+    const known = isSkipped ? undefined : findField(message, number, this.dialect);
     const value = this.value(known, wireType, end, offset);
     return value && { offset, bytes: this.position - offset, number, name: known?.name ?? null, wireType, value };
   }

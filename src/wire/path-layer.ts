@@ -15,12 +15,12 @@ import type { DropReason } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
 import { Capability, type Packet } from '../core/protocol/packet.js';
 import type { Random, SecureRandom } from '../core/protocol/random.js';
-import { type Bundle, decode, encodedSize, isPathPacket, type PathPacket } from './codec.js';
+import { type Bundle, decodePacket, encodedSize, isPathPacket, type PathPacket } from './codec.js';
 import { Reassembler, splitPacket } from './fragments.js';
 import { type PathProbe, pathProbe } from './message-format.js';
 
 /**
- * The packet sizes that are probed, in bytes. With a cluster header and IPv6 and UDP headers, the first two fit in an
+ * The packet sizes that are probed, in bytes. With an envelope and IPv6 and UDP headers, the first two fit in an
  * Ethernet frame and in a jumbo frame. The second holds a file block or the longest message, and the third holds a
  * reply with several blocks.
  */
@@ -131,7 +131,7 @@ export class PathLayer {
       node.context.now,
     );
     if (!(bytes instanceof Uint8Array)) return bytes;
-    const whole = decode(bytes, node.peers.dialect(from));
+    const whole = decodePacket(bytes, node.peers.dialect(from));
     if (typeof whole === 'string') return whole;
     return isPathPacket(whole) ? 'bad-fragment' : { packet: whole, bytes: bytes.length };
   }

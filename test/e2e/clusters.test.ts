@@ -1,16 +1,22 @@
 // Tests that every way to start a node or a network accepts a cluster name, and that clusters stay apart.
 
-import { afterEach, describe, expect, test } from 'vitest';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { startNetwork } from '../../clients/typescript/src/testing/start.js';
+import { rumor } from '../../src/core/protocol/packet.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
+import { encode } from '../../src/wire/codec.js';
 import { startNode } from '../api/embedded-node/test-nodes.js';
 import { toArray } from '../support/messages.js';
 import { openNetwork, writeNetworkFile } from '../support/open-network.js';
+import { requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { runScenarioOnce } from '../support/scenarios.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
+import { buildGoNode } from './tools.js';
 
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
@@ -29,6 +35,32 @@ describe('a node with a cluster name', () => {
     await expect.poll(() => warnings.join()).toContain('start this node with --cluster=red');
     await expect.poll(() => warnings.join()).toContain('start the sender with --cluster=red');
     expect(await toArray(plain.messages())).toEqual([]);
+  });
+
+  test('a Go course node accepts nothing from a member and does not learn its address', requires('go'), async () => {
+    const socket = createSocket('udp4').bind(0, '127.0.0.1');
+    onTestFinished(() => void socket.close());
+    await once(socket, 'listening');
+    const address = `127.0.0.1:${socket.address().port}`;
+    const go = programs.run(`${buildGoNode()}/Peerster`, [
+      '-name=go',
+      '-UIPort=0',
+      '-gossipAddr=127.0.0.1:0',
+      `-peers=${address}`,
+      '-antiEntropy=0.05',
+      '-variant=reports-malformed',
+    ]);
+    const [, { port }] = await once(socket, 'message');
+    const { info } = await programs.node('--cluster=red', '--strategy=mongering', `--peers=127.0.0.1:${port}`);
+    const text = 'x'.repeat(500);
+    await runCommand('send', '--address', info.uiAddress, text);
+    // This variant prints the size of each datagram in which it finds no message.
+    await go.until(({ lines }) => lines.some((line) => Number(/unchanged after (\d+)/.exec(line)?.[1]) > text.length));
+    socket.send(encode(rumor('ann', 1, 'for the course'), 'course'), port, '127.0.0.1');
+    await go.until(({ lines }) => lines.includes(`PEERS ${address}`));
+    expect(go.lines.filter((line) => /^(RUMOR|STATUS)/.test(line))).toEqual([
+      expect.stringContaining('for the course'),
+    ]);
   });
 
   test.for([
@@ -72,7 +104,7 @@ describe('a network with a cluster name', () => {
     },
   );
 
-  test('the emulator counts the header, and a capture does not change the traffic', async () => {
+  test('the emulator counts the envelope, and a capture does not change the traffic', async () => {
     const file = 'nodes: 3\ntopology: ring\nend: 3 s\nwarmUp: 0 s\n';
     const run = async (extra: string) => {
       const { traffic } = (await runScenarioOnce(parseNetworkFile(file + extra, 'test.yaml'))).report;
@@ -83,6 +115,17 @@ describe('a network with a cluster name', () => {
     expect(long.bytes).toBe(short.bytes + 5 * short.packets);
     expect(await run(`cluster: red\npcap: ${newDirectory()}`)).toEqual(short);
   });
+
+  test.for([10, 500, 3_000])(
+    'the emulator counts the encoded size of datagrams with %d-byte messages',
+    async (size) => {
+      const file = `nodes: 3\ntopology: ring\ncluster: red\nworkload: { from: n1, messages: 20, every: 1 ms, size: ${size} B }\n`;
+      const run = async (extra: string) =>
+        (await runScenarioOnce(parseNetworkFile(file + extra, 'test.yaml'))).report.traffic;
+      // The emulator encodes datagrams only if they are captured.
+      expect(await run('')).toEqual(await run(`pcap: ${newDirectory()}`));
+    },
+  );
 
   test('the traffic checks accept the epochs and fragments of a cluster, also after a restart', async () => {
     const file = `nodes: 3\ntopology: line\ncluster: red\nstrategy: mongering\nstorage: true\npcap: ${newDirectory()}

@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
 
 const KEY = Buffer.alloc(32, 1);
@@ -14,6 +15,9 @@ const HELLO_KEY = Buffer.from(hkdfSync('sha256', KEY, '', 'peerster hello red', 
 const MISMATCH = 'uses cluster protocol version 2, but this node supports only version 1';
 
 const header = (format: number): Buffer => Buffer.from([7, format, 3, ...Buffer.from('red')]);
+/** Returns an unencrypted packet, or a version notice if `packet` is undefined. */
+const envelope = (version: number, packet?: object): Buffer =>
+  Buffer.from(GossipPacket.encode(GossipPacket.fromPartial({ cluster: 'red', version, packet })).finish());
 
 function withMac(body: Buffer, suffix: Buffer = Buffer.alloc(0)): Buffer {
   return Buffer.concat([body, createHmac('sha256', HELLO_KEY).update(body).update(suffix).digest().subarray(0, 16)]);
@@ -61,17 +65,17 @@ describe('cluster protocol versions', () => {
     const { socket, send, listMismatches } = await start(hasKey);
     for (const fill of [1, 2]) {
       const nonce = Buffer.alloc(24, fill);
-      send(hasKey ? withMac(Buffer.concat([header(0x12), nonce])) : header(0x11));
+      send(hasKey ? withMac(Buffer.concat([header(0x12), nonce])) : envelope(2, {}));
       if (fill === 2 && !hasKey) break; // The second notice may be rate-limited.
       const [reply] = await once(socket, 'message');
-      expect(reply).toEqual(hasKey ? withMac(header(0), nonce) : header(0));
+      expect(reply).toEqual(hasKey ? withMac(header(0), nonce) : envelope(1));
     }
     expect(listMismatches()).toHaveLength(1);
   });
 
   test.for([false, true])('a join fails with both versions if the seed sends a notice (key: %s)', async (hasKey) => {
     const { node, socket, address, send } = await start(hasKey);
-    socket.on('message', (hello) => send(hasKey ? withMac(header(0x10), hello.subarray(6, 30)) : header(0x10)));
+    socket.on('message', (hello) => send(hasKey ? withMac(header(0x10), hello.subarray(6, 30)) : envelope(2)));
     await expect(node.join([address])).rejects.toThrow(`cannot join through ${address} because that node ${MISMATCH}`);
   });
 
@@ -81,6 +85,8 @@ describe('cluster protocol versions', () => {
     socket.on('message', (datagram) => {
       formats.add(datagram[1]);
       send(withMac(header(0x10), Buffer.alloc(24)));
+      send(envelope(2));
+      send(envelope(2, {}));
       for (const format of [0x10, 0x11, 0x12, 0x15]) {
         send(header(format));
         send(Buffer.concat([header(format), Buffer.alloc(62)]));

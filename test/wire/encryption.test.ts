@@ -11,11 +11,12 @@ import { Random } from '../../src/core/protocol/random.js';
 import { Timers } from '../../src/core/protocol/timers.js';
 import { NODE_CIPHER_SUITE } from '../../src/node/cipher-suite.js';
 import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
-import { encryptedKindOf, withClusterHeader } from '../../src/wire/cluster-header.js';
+import { encryptedKindOf } from '../../src/wire/cluster-header.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { EncryptionLayer } from '../../src/wire/encryption/encryption-layer.js';
 import type { EncryptedKind } from '../../src/wire/encryption/format.js';
 import { HelloLimiter } from '../../src/wire/encryption/hello-limiter.js';
+import { withEnvelope } from '../../src/wire/envelope.js';
 import { explain } from '../../src/wire/explain.js';
 import { describeDatagram, formatExplanation } from '../../src/wire/explain-text.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
@@ -512,7 +513,7 @@ describe('an outsider', () => {
     const a = new Station(network, 0);
     new Station(network, 1, { keys: [NEW] }).send('x', 0);
     new Station(network, 2, { cluster: 'blue' }).send('x', 0);
-    network.inject(withClusterHeader(encode(status([]), 'course'), 'red'), 3, 0);
+    network.inject(withEnvelope(encode(status([]), 'course'), 'red'), 3, 0);
     network.inject(encode(status([]), 'course'), 3, 0);
     network.run(10);
     expect(a.drops).toEqual(['wrong-key', 'wrong-cluster', 'unencrypted', 'wrong-cluster']);
@@ -555,7 +556,7 @@ describe('an encrypted cluster', () => {
     network.run(3_000);
     const peers = [...first.node.neighbors];
     const forged = encode(rumor('mallory', 1, 'forged'), 'course');
-    for (const bytes of [forged, withClusterHeader(forged, 'red'), ...network.captured.map((each) => each.bytes)])
+    for (const bytes of [forged, withEnvelope(forged, 'red'), ...network.captured.map((each) => each.bytes)])
       network.inject(bytes, OUTSIDER, 0);
     network.run(3_000);
     expect([[...first.node.neighbors], first.texts()]).toEqual([peers, []]);

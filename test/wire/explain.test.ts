@@ -7,6 +7,7 @@ import { privateMessage, rumor, searchRequest, status } from '../../src/core/pro
 import { Random } from '../../src/core/protocol/random.js';
 import { GOSSIP_SCHEMA } from '../../src/gen/gossip-schema.js';
 import { decode, encode } from '../../src/wire/codec.js';
+import { withEnvelope } from '../../src/wire/envelope.js';
 import { explain } from '../../src/wire/explain.js';
 import { formatExplanation } from '../../src/wire/explain-text.js';
 import { dropsOf, NodeHarness, peer } from '../core/node-harness.js';
@@ -144,8 +145,9 @@ describe('consistency of explain with the node and the codec', () => {
   test('explain() reports an error offset for exactly the datagrams that decode rejects as malformed', () => {
     const random = new Random(7);
     const contradictions: string[] = [];
-    for (let i = 0; i < 5_000; i++) {
-      const bytes = mutate(datagrams[random.below(datagrams.length)] as Uint8Array, random);
+    for (let i = 0; i < 10_000; i++) {
+      const original = datagrams[random.below(datagrams.length)] as Uint8Array;
+      const bytes = mutate(withEnvelope(original, i < 5_000 ? undefined : 'red'), random);
       const packet = decode(bytes, 'course');
       const disposition = explain(bytes, 'course').disposition;
       const hasOffset =

@@ -1,11 +1,12 @@
 // Tests fragments, their reassembly, and how an `Endpoint` exchanges them with hostile or unvalidated peers.
 
 import { describe, expect, test } from 'vitest';
-import { clusterHeaderBytes, MAX_CLUSTER_NAME_BYTES } from '../../src/core/protocol/cluster.js';
+import { MAX_CLUSTER_NAME_BYTES } from '../../src/core/protocol/cluster.js';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status, want } from '../../src/core/protocol/packet.js';
 import { TrafficDecoder } from '../../src/testbed/engines/external/traffic-inference.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
+import { sizeWithEnvelope } from '../../src/wire/envelope.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
 import { pathProbe } from '../../src/wire/message-format.js';
 import { PathLayer } from '../../src/wire/path-layer.js';
@@ -44,7 +45,7 @@ describe('Reassembler', () => {
       expect(results.filter((each) => each !== undefined)).toEqual([new Uint8Array(bytes)]);
       expect(reassembler.fragmentCount).toBe(0);
       expect(Math.max(...fragments.map(encodedSize))).toBeLessThanOrEqual(SAFE_PACKET_BYTES);
-      expect(SAFE_PACKET_BYTES + clusterHeaderBytes('x'.repeat(MAX_CLUSTER_NAME_BYTES))).toBeLessThanOrEqual(1_200);
+      expect(sizeWithEnvelope(SAFE_PACKET_BYTES, 'x'.repeat(MAX_CLUSTER_NAME_BYTES))).toBeLessThanOrEqual(1_200);
     },
   );
 

@@ -6,6 +6,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Dialect } from '../../src/core/protocol/packet.js';
 import { decode, encode, type WirePacket } from '../../src/wire/codec.js';
+import { withEnvelope } from '../../src/wire/envelope.js';
 import { ROOT } from '../architecture/sources.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
@@ -31,11 +32,14 @@ function toLoaderValue(value: unknown): unknown {
 function expectLoaderToDecode(packet: WirePacket, form: Dialect): void {
   const decoded = GossipPacket.deserialize(Buffer.from(encode(packet, form)));
   expect(decoded).toEqual(toLoaderValue(toGeneratedPacket(packet, form)));
+  const envelope = Buffer.from(withEnvelope(encode(packet, form), 'red'));
+  expect(GossipPacket.deserialize(envelope)).toEqual({ cluster: 'red', packet: decoded });
 }
 
 function expectCodecToDecode(packet: WirePacket, form: Dialect): void {
-  const datagram = GossipPacket.serialize(toLoaderValue(toGeneratedPacket(packet, form)));
-  expect(decode(new Uint8Array(datagram), form)).toEqual(packet);
+  const value = toLoaderValue(toGeneratedPacket(packet, form));
+  for (const datagram of [value, { cluster: 'red', packet: value }])
+    expect(decode(new Uint8Array(GossipPacket.serialize(datagram)), form)).toEqual(packet);
 }
 
 /** Checks random packets in both dialects. A failure reports the seed, the shrunk packet and the replay command. */

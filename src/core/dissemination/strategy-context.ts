@@ -208,7 +208,13 @@ export class StrategyMessages {
     const challenge = challengeStatusFor(this.parts, peer);
     const isUnvalidated = peers.isUnvalidated(peer);
     this.waiting.set(peer, { askedAt: context.now, contents: isUnvalidated ? [first] : [] });
-    context.outbox.send(isUnvalidated ? challenge : strategyMessage(this.strategy, first, challenge), peer);
+    const isSent = context.outbox.send(
+      isUnvalidated ? challenge : strategyMessage(this.strategy, first, challenge),
+      peer,
+    );
+    // With a long cluster name, the amplification budget may have no room for version vector entries.
+    if (!isSent && challenge.kind === 'challenge')
+      context.outbox.send({ ...challenge, status: this.parts.vector.withEntries([]) }, peer);
   }
 }
 

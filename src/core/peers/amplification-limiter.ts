@@ -254,7 +254,7 @@ export const MAX_PROBE_BYTES = 44;
 /** Maximum size of the first datagram to an address that was learned from another node, in bytes, including headers. */
 const GREETING_BYTES = 100;
 
-/** Maximum size of a fragment's datagram without its data, in bytes, including a cluster header. */
+/** Maximum size of a fragment's datagram without its data, in bytes, including an envelope. */
 const MAX_FRAGMENT_HEADER_BYTES = 60;
 
 /** Size of the smallest possible reply, which is an empty Status, in bytes. */

@@ -24,15 +24,10 @@ export function toModeOptions(cluster: string | undefined): { course: boolean; c
   return { course: cluster === undefined, cluster: isNamedCluster(cluster) ? cluster : undefined };
 }
 
-/** Returns the number of bytes that the cluster header adds to each datagram, which is 0 outside a cluster (N2). */
-export function clusterHeaderBytes(cluster: string | undefined): number {
-  return cluster === undefined ? 0 : 3 + cluster.length;
-}
-
-/** The fields of the header that precedes every packet in a cluster. */
+/** The cluster and the format of a datagram, as stated by its envelope (N2) or its cluster header (N4). */
 export interface ClusterHeader {
   readonly cluster: string;
-  /** Format of the rest of the datagram. */
+  /** The protocol version and the datagram type, combined by `formatOf`. */
   readonly format: number;
 }
 
@@ -42,9 +37,17 @@ export const CLUSTER_PROTOCOL_VERSION = 1;
 /** The datagram type with which a node refuses another protocol version (N9). */
 export const VERSION_NOTICE_TYPE = 0;
 
+/** The datagram type of an envelope that carries a packet. A cluster header never has this type (N4). */
+export const PACKET_TYPE = 1;
+
+/** Combines a protocol version and a datagram type in the same way as the format byte of a cluster header (N8). */
+export function formatOf(version: number, type: number): number {
+  return (version - 1) * 16 + type;
+}
+
 /** Returns the protocol version of a format byte, whose high four bits are the version minus one. */
 export function versionOfFormat(format: number): number {
-  return (format >> 4) + 1;
+  return Math.floor(format / 16) + 1;
 }
 
 /** Returns the datagram type of a format byte. In version 1, the type equals the format. */

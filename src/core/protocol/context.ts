@@ -13,7 +13,7 @@ export type { Connections, Peer, PeerList } from './peer.js';
 /** Receives all output of the core. The host may queue packets until the end of the event-loop iteration. */
 export interface Outbox {
   send(packet: Packet, to: Peer): void;
-  /** Number of bytes that the cluster header or encryption adds to each datagram. The default is 0. */
+  /** Maximum number of bytes that the envelope or encryption adds to a datagram. The default is 0. */
   readonly overheadBytes?: number | undefined;
   /** Returns the encoded size of a packet, including `overheadBytes`, in bytes. */
   sizeOf(packet: Packet): number;

@@ -168,7 +168,7 @@ export type NodeEvent =
       readonly reason: DropReason;
       readonly from: Peer;
       readonly bytes: number;
-      /** The datagram's cluster header, if it caused the drop. */
+      /** The datagram's cluster and format, if they caused the drop. */
       readonly header?: ClusterHeader;
       /** The dropped packet, if it is a best-effort message. */
       readonly message?: PrivateMessage;

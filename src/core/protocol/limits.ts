@@ -344,7 +344,7 @@ export type LimitName = keyof typeof LIMITS;
 export const IP_UDP_HEADER_BYTES = 28;
 
 /**
- * Size of the largest packet that every path is assumed to carry, in bytes. Even with a cluster header, the datagram
+ * Size of the largest packet that every path is assumed to carry, in bytes. Even with an envelope, the datagram
  * has at most 1,200 bytes, which is the size that QUIC relies on (RFC 9000, section 14).
  */
 export const SAFE_PACKET_BYTES = 1_160;

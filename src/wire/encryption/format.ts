@@ -29,7 +29,7 @@ export const HELLO_BODY_BYTES = HELLO_REPLY_BYTES - 4;
 export const CONFIRMATION_HEADER_BYTES = PREFIX_BYTES + 2 * NONCE_BYTES + COOKIE_BYTES + 1 + COUNTER_BYTES;
 const CONFIRMATION_BYTES = CONFIRMATION_HEADER_BYTES + 2 * TAG_BYTES;
 export const DATA_HEADER_BYTES = PREFIX_BYTES + SESSION_ID_BYTES + COUNTER_BYTES;
-/** Number of bytes that encryption adds to a packet. The datagram has no other cluster header. */
+/** Number of bytes that encryption adds to a packet. An encrypted packet has no envelope. */
 export const ENCRYPTION_OVERHEAD_BYTES = DATA_HEADER_BYTES + TAG_BYTES;
 
 /** The kinds of datagram. An acknowledgment is a data datagram without a packet. */

@@ -16,11 +16,11 @@
 
 import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { clusterHeaderBytes } from '../../core/protocol/cluster.js';
+import { VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { DropReason } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
-import { CLUSTER_MARKER, createVersionNotice } from '../cluster-header.js';
+import { CLUSTER_MARKER } from '../cluster-header.js';
 import { type CipherSuite, CLUSTER_KEY_BYTES, TAG_BYTES } from './cipher-suite.js';
 import {
   ADDRESS_DIGEST_BYTES,
@@ -80,8 +80,7 @@ export class Handshaker {
   createHello(key: ClusterKey): Hello {
     const nonce = this.createNonce();
     const padding = new Uint8Array(HELLO_BODY_BYTES - NONCE_BYTES - TAG_BYTES);
-    const header = [CLUSTER_MARKER, EncryptedFormat.hello, this.cluster.length];
-    const body = concatenate(header, encoder.encode(this.cluster), nonce, padding);
+    const body = concatenate(this.createHeader(EncryptedFormat.hello), nonce, padding);
     return { key, nonce, datagram: concatenate(body, this.crypto.mac(key.helloKey, body)) };
   }
 
@@ -106,19 +105,21 @@ export class Handshaker {
 
   /** Returns the version notice for a hello of another protocol version, or the reason for not replying (N9). */
   refuseHello(hello: Uint8Array, source: Peer, keys: readonly ClusterKey[], now: number): Uint8Array | DropReason {
-    const nonceAt = clusterHeaderBytes(this.cluster);
+    const notice = this.createHeader(VERSION_NOTICE_TYPE);
+    const nonceAt = notice.length;
     if (hello.length < nonceAt + NONCE_BYTES + TAG_BYTES) return 'malformed';
     const key = keys.find((each) => this.hasValidMac(hello, each, []));
     if (key === undefined) return 'wrong-key';
     const nonce = hello.subarray(nonceAt, nonceAt + NONCE_BYTES);
     if (!this.hellos.allows(toHex(nonce.subarray(0, FRESH_BYTES)), source, now)) return 'replayed';
-    const notice = createVersionNotice(this.cluster);
     return concatenate(notice, this.crypto.mac(key.helloKey, concatenate(notice, nonce)));
   }
 
   /** Returns whether a version notice is an authentic reply to `hello`. */
   isAuthenticNotice(notice: Uint8Array, { key, nonce }: Hello): boolean {
-    return notice.length >= clusterHeaderBytes(this.cluster) + TAG_BYTES && this.hasValidMac(notice, key, nonce);
+    return (
+      notice.length >= this.createHeader(VERSION_NOTICE_TYPE).length + TAG_BYTES && this.hasValidMac(notice, key, nonce)
+    );
   }
 
   /** Returns the contents of a reply, or undefined if the datagram is not an authentic reply to `hello`. */
@@ -205,6 +206,10 @@ export class Handshaker {
 
   private deriveKey(secret: Uint8Array, salt: Uint8Array, purpose: string): Uint8Array {
     return this.crypto.deriveKey(secret, salt, encoder.encode(`peerster ${purpose} ${this.cluster}`));
+  }
+
+  private createHeader(format: number): Uint8Array {
+    return concatenate([CLUSTER_MARKER, format, this.cluster.length], encoder.encode(this.cluster));
   }
 
   private createNonce(): Uint8Array {

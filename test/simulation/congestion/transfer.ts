@@ -61,7 +61,7 @@ const TIMEOUT_MS = 120_000;
 
 /**
  * Transfers as many messages as ideally take `idealMs` in an encrypted cluster with default settings. The necessary bytes
- * are the encoded messages in full datagrams, with the IP, UDP and cluster headers of each datagram.
+ * are the encoded messages in full datagrams, with the IP and UDP headers and the envelope of each datagram.
  */
 export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Promise<TransferResult> {
   const { kind, messageBytes, megabitsPerSecond, delayMs, strategy = 'tree', origins = 1, fault } = transfer;

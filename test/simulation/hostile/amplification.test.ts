@@ -2,8 +2,12 @@
 // a spoofed address can cause, and how much the limit delays a legitimate node that joins.
 
 import { describe, expect, test } from 'vitest';
+import { strategyFactoryFromFunction } from '../../../src/core/dissemination/custom-strategy.js';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
+import { MAX_CLUSTER_NAME_BYTES } from '../../../src/core/protocol/cluster.js';
+import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
   Capability,
@@ -20,6 +24,7 @@ import {
   status,
   want,
 } from '../../../src/core/protocol/packet.js';
+import type { Peer } from '../../../src/core/protocol/peer.js';
 import { type Bundle, bundle, encode } from '../../../src/wire/codec.js';
 import { GoNode } from '../../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
@@ -178,6 +183,58 @@ describe('amplification limit for an address that never replies', () => {
       expect(toOthers).toBeLessThanOrEqual(attack.toOthers * DATAGRAMS);
     },
   );
+});
+
+describe.each([1, MAX_CLUSTER_NAME_BYTES])('address validation with a cluster name of %d bytes', (length) => {
+  const cluster = 'c'.repeat(length);
+
+  test.each([false, true])(
+    'a node with the longest name is validated and catches up (membership: %s)',
+    (hasMembership) => {
+      const network = new MemoryNetwork(1, {}, cluster);
+      const nameOf = (letter: string): string =>
+        letter.repeat(LIMITS.nameBytes - joinOrigin('', '0'.repeat(16)).length);
+      const first = network.spawn({
+        name: nameOf('a'),
+        index: 0,
+        ...(hasMembership && { membership: { seeds: [], tags: {}, isSeed: true } }),
+      });
+      first.publish(TEXT);
+      const joiner = network.spawn({
+        name: nameOf('b'),
+        index: 1,
+        ...(hasMembership ? { membership: { seeds: ['0'], tags: {}, isSeed: false } } : { peers: [0] }),
+      });
+      expect(network.runUntil(() => first.node.neighbors.length > 0, 5_000)).toBe(true);
+      // A round trip takes 2 ms.
+      expect(network.runUntil(() => first.node.peers.isValidated(joiner.address), 2)).toBe(true);
+      expect(network.runUntil(() => joiner.texts().length === 1, 5_000)).toBe(true);
+    },
+  );
+});
+
+test("a custom strategy's greeting fits in its budget with a cluster name of any length", () => {
+  const strategy = strategyFactoryFromFunction((node) => {
+    node.after(10, () => node.sendMessage(Uint8Array.of(1), node.connect('9') as Peer));
+    return { onRumor() {} };
+  });
+  for (let length = 1; length <= MAX_CLUSTER_NAME_BYTES; length++) {
+    const network = new MemoryNetwork(1, {}, 'c'.repeat(length));
+    const sizes: number[] = [];
+    network.attach(network.peer(9), (bytes) => sizes.push(bytes.length + HEADER_BYTES));
+    const greeter = network.spawn({
+      name: 'ann',
+      index: 0,
+      peers: [1],
+      strategy,
+      membership: { seeds: [], tags: {}, isSeed: true },
+    });
+    // With two origins, the greeting has room for only a part of the version vector.
+    greeter.publish('x');
+    greeter.command((node) => node.receive(rumor('z'.repeat(40), 1, 'x'), network.peer(1)));
+    network.run(20);
+    expect(sizes[0], `cluster name of ${length} bytes`).toBeLessThanOrEqual(100);
+  }
 });
 
 describe('a Go node that joins as an unvalidated peer', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { IP_UDP_HEADER_BYTES, LIMITS } from '../../../src/core/protocol/limits.js';
-import { withClusterHeader } from '../../../src/wire/cluster-header.js';
+import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
+import { withEnvelope } from '../../../src/wire/envelope.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
@@ -40,7 +40,7 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
       network.attach(sender.address, (bytes, from) => {
         sender.received += bytes.length + IP_UDP_HEADER_BYTES;
         const response = sender.isValidated ? respondToChallenge(bytes) : undefined;
-        if (response !== undefined) network.send(withClusterHeader(response, cluster), sender.address, from);
+        if (response !== undefined) network.send(withEnvelope(response, cluster), sender.address, from);
       });
       return sender;
     });
@@ -52,7 +52,7 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
         fuzzer.pick(sender.isValidated ? PACKET_KINDS : UNVALIDATED_PEER_KINDS),
         !sender.isValidated,
       );
-      const bytes = withClusterHeader(packet, cluster).subarray(0, LIMITS.datagramBytes);
+      const bytes = fuzzer.wrap(packet, cluster);
       sender.sent += bytes.length + IP_UDP_HEADER_BYTES;
       network.send(bytes, sender.address, fuzzer.pick(nodes).address);
     });

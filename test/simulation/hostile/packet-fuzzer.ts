@@ -16,6 +16,7 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { GOSSIP_SCHEMA } from '../../../src/gen/gossip-schema.js';
 import { decode, encode } from '../../../src/wire/codec.js';
+import { ENVELOPE_FIELD_NUMBERS, withEnvelope } from '../../../src/wire/envelope.js';
 import { isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
 import { type Fragment, splitPacket } from '../../../src/wire/fragments.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
@@ -86,7 +87,7 @@ const MIN_EXTENSION_FIELD = 16;
 /** The field number and message type of each packet kind, by field name. */
 const PACKETS = new Map<string, { number: number; kind: MessageName }>(
   Object.entries(GOSSIP_SCHEMA.GossipPacket).flatMap(([number, [name, kind]]) =>
-    kind === 'uint32' ? [] : [[name, { number: Number(number), kind }] as const],
+    isMessageName(kind) ? [[name, { number: Number(number), kind }] as const] : [],
   ),
 );
 export const PACKET_KINDS = [...PACKETS.keys()];
@@ -133,6 +134,7 @@ export class PacketFuzzer {
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
     this.isImpersonating = false;
+    if (kind === 'packet') return this.wrap(this.next(this.pick(UNVALIDATED_PEER_KINDS), isSilent), 'red');
     if (kind === 'fragment' && this.random.chance(0.5)) return this.fragment();
     if (kind === 'handshake' && this.random.chance(0.7)) return this.handshake();
     if (kind === 'status' && this.random.chance(0.3)) return this.history();
@@ -141,6 +143,18 @@ export class PacketFuzzer {
     const end = this.writeField(packet.number, { name: kind, kind: packet.kind }, 0);
     const bytes = this.buffer.slice(0, Math.min(end, LIMITS.datagramBytes));
     return end < 300 && this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
+  }
+
+  /** Puts a packet in the envelope of `cluster`, if any. Some envelopes state an arbitrary version or are corrupted. */
+  wrap(packet: Uint8Array, cluster: string | undefined): Uint8Array {
+    if (cluster === undefined) return packet;
+    const envelope = withEnvelope(packet, cluster);
+    this.buffer.set(envelope);
+    const end = this.random.chance(0.05)
+      ? this.writeField(ENVELOPE_FIELD_NUMBERS.version, { name: 'version', kind: 'uint32' }, envelope.length)
+      : envelope.length;
+    const bytes = this.buffer.slice(0, Math.min(end, LIMITS.datagramBytes));
+    return end < 300 && this.random.chance(0.05) ? mutate(bytes, this.random) : bytes;
   }
 
   pick<T>(values: readonly T[]): T {

@@ -12,8 +12,8 @@ export const protobufPackage = "peerster.v1";
 export const protobufFileName = "peerster/v1/gossip.proto";
 
 /**
- * The wire format that nodes use to communicate with each other. Each UDP datagram contains one GossipPacket. See
- * docs/reference/protocol.md for the rules that govern each packet type.
+ * The wire format that nodes use to communicate with each other. Each unencrypted UDP datagram is one GossipPacket.
+ * See docs/reference/protocol.md for the rules that govern each packet type.
  *
  * Fields numbered 16 and higher are Peerster extensions, which other implementations ignore. Scalar fields are
  * `optional` because the Go codec used in the EPFL course (CS-438) writes zero values explicitly, and because the
@@ -21,11 +21,13 @@ export const protobufFileName = "peerster/v1/gossip.proto";
  */
 
 /**
- * The envelope for every datagram that nodes exchange.
+ * The contents of every unencrypted datagram that nodes exchange.
  *
- * Exactly one field must be set, except that `greeted_strategy_message` accompanies `status`. Receivers drop any other
- * packet. The fields do not form a `oneof` because a `oneof` decoder keeps only the last field and could not detect
- * invalid packets.
+ * In a cluster, the datagram is an envelope, which sets only `cluster`, `packet` and optionally `version`.
+ *
+ * In every other packet, exactly one field must be set, except that `greeted_strategy_message` and `sequence` accompany
+ * another field. Receivers drop any other packet. The fields do not form a `oneof` because a `oneof` decoder keeps only
+ * the last field and could not detect invalid packets.
  */
 export interface GossipPacket {
   /** A message that is broadcast in simple mode. */
@@ -66,6 +68,17 @@ export interface GossipPacket {
    */
   keepalive:
     | Keepalive
+    | undefined;
+  /** The name of the sender's cluster. Set only in an envelope. This field is a Peerster extension. */
+  cluster?:
+    | string
+    | undefined;
+  /**
+   * The packet that an envelope carries, which must not be an envelope itself. An envelope without a packet is a version
+   * notice, which refuses the receiver's protocol version. This field is a Peerster extension.
+   */
+  packet:
+    | GossipPacket
     | undefined;
   /**
    * Several rumors in one datagram. Sent only to peers that have announced the bundles capability. This field is a
@@ -148,7 +161,14 @@ export interface GossipPacket {
     | Fragment
     | undefined;
   /** A test of the datagram size that a path carries, or its acknowledgment. This field is a Peerster extension. */
-  pathProbe: PathProbe | undefined;
+  pathProbe:
+    | PathProbe
+    | undefined;
+  /**
+   * The cluster protocol version of an envelope. Absent or 0 means version 1. In a version notice, this is the oldest
+   * version that the sender supports. This field is a Peerster extension.
+   */
+  version?: number | undefined;
 }
 
 /**
@@ -1018,6 +1038,8 @@ function createBaseGossipPacket(): GossipPacket {
     searchRequest: undefined,
     searchReply: undefined,
     keepalive: undefined,
+    cluster: undefined,
+    packet: undefined,
     bundle: undefined,
     tree: undefined,
     strategyMessage: undefined,
@@ -1032,6 +1054,7 @@ function createBaseGossipPacket(): GossipPacket {
     sequence: undefined,
     fragment: undefined,
     pathProbe: undefined,
+    version: undefined,
   };
 }
 
@@ -1063,6 +1086,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.keepalive !== undefined) {
       Keepalive.encode(message.keepalive, writer.uint32(106).fork()).join();
+    }
+    if (message.cluster !== undefined) {
+      writer.uint32(114).string(message.cluster);
+    }
+    if (message.packet !== undefined) {
+      GossipPacket.encode(message.packet, writer.uint32(122).fork()).join();
     }
     if (message.bundle !== undefined) {
       RumorBundle.encode(message.bundle, writer.uint32(130).fork()).join();
@@ -1105,6 +1134,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.pathProbe !== undefined) {
       PathProbe.encode(message.pathProbe, writer.uint32(250).fork()).join();
+    }
+    if (message.version !== undefined) {
+      writer.uint32(256).uint32(message.version);
     }
     return writer;
   },
@@ -1192,6 +1224,22 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             }
 
             message.keepalive = Keepalive.decode(reader, reader.uint32());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.packet = GossipPacket.decode(reader, reader.uint32());
             continue;
           }
           case 16: {
@@ -1306,6 +1354,14 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.pathProbe = PathProbe.decode(reader, reader.uint32());
             continue;
           }
+          case 32: {
+            if (tag !== 256) {
+              break;
+            }
+
+            message.version = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1345,6 +1401,8 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         ? SearchReply.fromJSON(object.search_reply)
         : undefined,
       keepalive: isSet(object.keepalive) ? Keepalive.fromJSON(object.keepalive) : undefined,
+      cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : undefined,
+      packet: isSet(object.packet) ? GossipPacket.fromJSON(object.packet) : undefined,
       bundle: isSet(object.bundle) ? RumorBundle.fromJSON(object.bundle) : undefined,
       tree: isSet(object.tree) ? TreeStatus.fromJSON(object.tree) : undefined,
       strategyMessage: isSet(object.strategyMessage)
@@ -1387,6 +1445,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.path_probe)
         ? PathProbe.fromJSON(object.path_probe)
         : undefined,
+      version: isSet(object.version) ? globalThis.Number(object.version) : undefined,
     };
   },
 
@@ -1418,6 +1477,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.keepalive !== undefined) {
       obj.keepalive = Keepalive.toJSON(message.keepalive);
+    }
+    if (message.cluster !== undefined) {
+      obj.cluster = message.cluster;
+    }
+    if (message.packet !== undefined) {
+      obj.packet = GossipPacket.toJSON(message.packet);
     }
     if (message.bundle !== undefined) {
       obj.bundle = RumorBundle.toJSON(message.bundle);
@@ -1461,6 +1526,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     if (message.pathProbe !== undefined) {
       obj.pathProbe = PathProbe.toJSON(message.pathProbe);
     }
+    if (message.version !== undefined) {
+      obj.version = Math.round(message.version);
+    }
     return obj;
   },
 
@@ -1495,6 +1563,10 @@ export const GossipPacket: MessageFns<GossipPacket> = {
       : undefined;
     message.keepalive = (object.keepalive !== undefined && object.keepalive !== null)
       ? Keepalive.fromPartial(object.keepalive)
+      : undefined;
+    message.cluster = object.cluster ?? undefined;
+    message.packet = (object.packet !== undefined && object.packet !== null)
+      ? GossipPacket.fromPartial(object.packet)
       : undefined;
     message.bundle = (object.bundle !== undefined && object.bundle !== null)
       ? RumorBundle.fromPartial(object.bundle)
@@ -1537,6 +1609,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     message.pathProbe = (object.pathProbe !== undefined && object.pathProbe !== null)
       ? PathProbe.fromPartial(object.pathProbe)
       : undefined;
+    message.version = object.version ?? undefined;
     return message;
   },
 };

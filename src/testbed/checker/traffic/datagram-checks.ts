@@ -6,6 +6,7 @@ import type { DropReason } from '../../../core/protocol/events.js';
 import { isRumor, type Packet, type SearchRequest, type UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
+import { withoutEnvelope } from '../../../wire/envelope.js';
 import { explain } from '../../../wire/explain.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
@@ -66,7 +67,7 @@ export class DatagramCheck extends BaseTrafficCheck {
     const checked = this.checked.get(key) ?? 0;
     if (checked >= MAX_FIELD_ORDER_CHECKS) return;
     this.checked.set(key, checked + 1);
-    const { fields } = explain(bytes, 'course');
+    const { fields } = explain(withoutEnvelope(bytes), 'course');
     // Skip bundles, because they can contain rumors that other nodes encoded.
     if (fields[0]?.number === PACKET_FIELD_NUMBERS.bundle) return;
     if (findOutOfOrderField(fields) === undefined) return this.state.violations.countPassed('W5');

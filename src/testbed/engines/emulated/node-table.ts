@@ -5,8 +5,8 @@ import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { Settings } from '../../../core/protocol/settings.js';
-import { withClusterHeader } from '../../../wire/cluster-header.js';
 import { encode, type WirePacket } from '../../../wire/codec.js';
+import { withEnvelope } from '../../../wire/envelope.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
@@ -20,7 +20,7 @@ export type Datagram = WirePacket | Uint8Array;
 
 /** Returns the bytes that a node in `cluster` puts on the wire. */
 export function encodeDatagram(datagram: Datagram, cluster?: string): Uint8Array {
-  return datagram instanceof Uint8Array ? datagram : withClusterHeader(encode(datagram, 'course'), cluster);
+  return datagram instanceof Uint8Array ? datagram : withEnvelope(encode(datagram, 'course'), cluster);
 }
 
 /** A datagram that has been sent but not yet delivered. */

@@ -23,7 +23,7 @@ import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { SAFE_PACKET_BYTES } from '../../../core/protocol/limits.js';
 import type { Packet } from '../../../core/protocol/packet.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
-import { checkClusterHeader, withClusterHeader } from '../../../wire/cluster-header.js';
+import { checkClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
 import { EncryptionLayer } from '../../../wire/encryption/encryption-layer.js';
@@ -34,6 +34,7 @@ import {
   receiveDatagram,
   receivePathPacket,
 } from '../../../wire/endpoint.js';
+import { sizeWithEnvelope, withEnvelope } from '../../../wire/envelope.js';
 import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
 import { PathLayer } from '../../../wire/path-layer.js';
 import type { DatagramFormat } from '../../scenario/external/courses/course.js';
@@ -396,13 +397,13 @@ export abstract class Simulator implements Outbox {
     else this.paths.sendFragments(encode(packet, 'course'), to);
   };
 
-  /** Sends a packet in one datagram. `size` is the size of the packet without the cluster header. */
+  /** Sends a packet in one datagram. `size` is the size of the packet without the envelope. */
   private transmitWhole(packet: WirePacket, to: Peer, size: number): void {
     const { cluster, encrypted } = this.options;
     if (encrypted === true) return this.encryption.send(packet, encode(packet, 'course'), to);
-    if (this.datagramObservers.length === 0) return this.transmit(packet, to, this.overheadBytes + size);
+    if (this.datagramObservers.length === 0) return this.transmit(packet, to, sizeWithEnvelope(size, cluster));
     const dialect = packet.kind === 'private' ? this.node(this.current).peers.dialect(to) : 'course';
-    const bytes = withClusterHeader(encode(packet, dialect), cluster);
+    const bytes = withEnvelope(encode(packet, dialect), cluster);
     this.transmit(bytes, to, bytes.length);
   }
 

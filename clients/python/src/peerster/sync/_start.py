@@ -3,16 +3,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from peerster._program import Process
 from peerster.sync._grpc import run_blocking
 
 
-def start_program(
-    command: Sequence[str], directory: str | Path | None = None
-) -> Process:
+def start_program(command: Sequence[str], directory: str | Path | None = None) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
     process = Process(command, directory)
     wait_until_ready(process)

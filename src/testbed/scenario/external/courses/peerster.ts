@@ -5,8 +5,9 @@
 
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { simple, status } from '../../../../core/protocol/packet.js';
-import { encryptedKindOf, withoutClusterHeader } from '../../../../wire/cluster-header.js';
+import { encryptedKindOf } from '../../../../wire/cluster-header.js';
 import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../../wire/codec.js';
+import { withoutEnvelope } from '../../../../wire/envelope.js';
 import { COUNTER_LABELS, type CounterLabel } from '../../../../wire/packet-counters.js';
 import type { Course, DatagramFormat } from './course.js';
 
@@ -65,7 +66,7 @@ for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeo
 export function datagramKind(bytes: Uint8Array): CounterLabel | 'encrypted' | 'unknown' {
   const encrypted = encryptedKindOf(bytes);
   if (encrypted !== undefined) return encrypted === 'data' ? 'encrypted' : 'encryption';
-  const datagram = withoutClusterHeader(bytes);
+  const datagram = withoutEnvelope(bytes);
   const kind = KIND_BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
   return kind === 'status' && hasStrategyMessage(datagram) ? 'strategy_message' : kind;
 }

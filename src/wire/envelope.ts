@@ -1,0 +1,88 @@
+// The envelope that carries every unencrypted packet of a cluster (N2 in docs/reference/protocol.md):
+//
+//   GossipPacket { cluster: "red", packet: GossipPacket { ... } }
+//
+// Nodes of the EPFL course (CS-438) skip the envelope's fields, so they decode an empty packet. In a packet that is not
+// an envelope, Peerster skips these fields too, because a student's node may use their numbers for its own purposes.
+// Only the outermost packet of a datagram can be an envelope, so decoding never recurses.
+
+import { CLUSTER_NAME_PATTERN, CLUSTER_PROTOCOL_VERSION } from '../core/protocol/cluster.js';
+import {
+  bytesFieldSize,
+  ProtobufReader,
+  uintFieldSize,
+  WireType,
+  writeBytesField,
+  writeTextField,
+  writeUintField,
+} from './protobuf.js';
+import { allocateDatagram } from './slab.js';
+
+/** The GossipPacket field numbers of an envelope. */
+export const ENVELOPE_FIELD_NUMBERS = { cluster: 14, packet: 15, version: 32 } as const;
+
+export const CLUSTER_TAG = (ENVELOPE_FIELD_NUMBERS.cluster << 3) | WireType.bytes;
+const PACKET_TAG = (ENVELOPE_FIELD_NUMBERS.packet << 3) | WireType.bytes;
+const VERSION_TAG = (ENVELOPE_FIELD_NUMBERS.version << 3) | WireType.varint;
+
+export interface Envelope {
+  readonly cluster: string;
+  readonly version: number;
+  /** Whether the envelope is a version notice, which has no nested packet (N9). */
+  readonly isNotice: boolean;
+  /** Offsets of the nested packet in the datagram. The range is empty in a version notice. */
+  readonly start: number;
+  readonly end: number;
+}
+
+const reader = new ProtobufReader();
+
+/** Returns the envelope of a datagram, or undefined if the datagram is not a well-formed envelope. */
+export function readEnvelope(datagram: Uint8Array): Envelope | undefined {
+  reader.open(datagram, 0, datagram.length);
+  let cluster = '';
+  let version = 0;
+  let start = 0;
+  let end = 0;
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    if (tag === CLUSTER_TAG) cluster = reader.name();
+    else if (tag === PACKET_TAG && start === 0) {
+      const outer = reader.enter();
+      start = reader.offset;
+      end = reader.end;
+      reader.leave(outer);
+    } else if (tag === VERSION_TAG) version = reader.uint32();
+    else if (tag >>> 3 > ENVELOPE_FIELD_NUMBERS.version) reader.skip(tag, 0);
+    else return undefined;
+  }
+  if (reader.malformed || !CLUSTER_NAME_PATTERN.test(cluster)) return undefined;
+  return { cluster, version: Math.max(1, version), isNotice: start === 0, start, end };
+}
+
+/** Returns a view of the nested packet if the datagram is an envelope, and otherwise the datagram itself. */
+export function withoutEnvelope(datagram: Uint8Array): Uint8Array {
+  const envelope = readEnvelope(datagram);
+  return envelope === undefined ? datagram : datagram.subarray(envelope.start, envelope.end);
+}
+
+/** Returns the datagram that carries an encoded packet in `cluster`. Outside a cluster, this is the packet itself. */
+export function withEnvelope(packet: Uint8Array, cluster: string | undefined): Uint8Array {
+  if (cluster === undefined) return packet;
+  const datagram = allocateDatagram(sizeWithEnvelope(packet.length, cluster));
+  writeBytesField(datagram, writeTextField(datagram, 0, CLUSTER_TAG, cluster), PACKET_TAG, packet);
+  return datagram;
+}
+
+/** Returns the size of the datagram that `withEnvelope` creates for a packet of `packetBytes` bytes. */
+export function sizeWithEnvelope(packetBytes: number, cluster: string | undefined): number {
+  return cluster === undefined ? packetBytes : bytesFieldSize(cluster.length) + bytesFieldSize(packetBytes);
+}
+
+/** Returns the datagram with which a node without a cluster key refuses another protocol version (N9). */
+export function createVersionNotice(cluster: string): Uint8Array {
+  // The tag of the version takes two bytes.
+  const notice = allocateDatagram(bytesFieldSize(cluster.length) + 1 + uintFieldSize(CLUSTER_PROTOCOL_VERSION));
+  writeUintField(notice, writeTextField(notice, 0, CLUSTER_TAG, cluster), VERSION_TAG, CLUSTER_PROTOCOL_VERSION);
+  return notice;
+}
