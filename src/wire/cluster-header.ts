@@ -22,7 +22,7 @@ import {
 import type { NodeEvent } from '../core/protocol/events.js';
 import type { Peer } from '../core/protocol/peer.js';
 import { EncryptedFormat, type EncryptedKind, followsHello, kindByFormat } from './encryption/format.js';
-import { CLUSTER_TAG, type Envelope, readEnvelope } from './envelope.js';
+import { type Envelope, isBarePacket, readEnvelope } from './envelope.js';
 
 export const CLUSTER_MARKER = 0x07;
 const NAME_OFFSET = 3;
@@ -65,8 +65,7 @@ export function checkClusterHeader(
   const header = readClusterHeader(datagram);
   const dropped = { kind: 'dropped', from, bytes: datagram.length } as const;
   if (isNameless) return { ...dropped, reason: 'no-key' };
-  if (header === undefined)
-    return { ...dropped, reason: hasMarker || datagram[0] === CLUSTER_TAG ? 'malformed' : 'wrong-cluster' };
+  if (header === undefined) return { ...dropped, reason: isBarePacket(datagram) ? 'wrong-cluster' : 'malformed' };
   if (header.cluster !== cluster) return { ...dropped, reason: 'wrong-cluster', header };
   if (header.format === EncryptedFormat.hello) return hasKey ? undefined : { ...dropped, reason: 'no-key', header };
   if (!hasKey) return { ...dropped, reason: 'unknown-kind', header };

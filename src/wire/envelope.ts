@@ -21,7 +21,7 @@ import { allocateDatagram } from './slab.js';
 /** The GossipPacket field numbers of an envelope. */
 export const ENVELOPE_FIELD_NUMBERS = { cluster: 14, packet: 15, version: 32 } as const;
 
-export const CLUSTER_TAG = (ENVELOPE_FIELD_NUMBERS.cluster << 3) | WireType.bytes;
+const CLUSTER_TAG = (ENVELOPE_FIELD_NUMBERS.cluster << 3) | WireType.bytes;
 const PACKET_TAG = (ENVELOPE_FIELD_NUMBERS.packet << 3) | WireType.bytes;
 const VERSION_TAG = (ENVELOPE_FIELD_NUMBERS.version << 3) | WireType.varint;
 
@@ -60,13 +60,21 @@ export function readEnvelope(datagram: Uint8Array): Envelope | undefined {
   return { cluster, version: Math.max(1, version), isNotice: start === 0, start, end };
 }
 
+/** Returns whether a datagram could come from a node in the course mode, unlike garbage or a damaged envelope. */
+export function isBarePacket(datagram: Uint8Array): boolean {
+  if (datagram.length === 0 || datagram[0] === CLUSTER_TAG) return false;
+  reader.open(datagram, 0, datagram.length);
+  while (reader.offset < reader.end) reader.skip(reader.tag(), 0);
+  return !reader.malformed;
+}
+
 /** Returns a view of the nested packet if the datagram is an envelope, and otherwise the datagram itself. */
 export function withoutEnvelope(datagram: Uint8Array): Uint8Array {
   const envelope = readEnvelope(datagram);
   return envelope === undefined ? datagram : datagram.subarray(envelope.start, envelope.end);
 }
 
-/** Returns the datagram that carries an encoded packet in `cluster`. Outside a cluster, this is the packet itself. */
+/** Returns the datagram that carries an encoded packet in `cluster`. In the course mode, this is the packet itself. */
 export function withEnvelope(packet: Uint8Array, cluster: string | undefined): Uint8Array {
   if (cluster === undefined) return packet;
   const datagram = allocateDatagram(sizeWithEnvelope(packet.length, cluster));
