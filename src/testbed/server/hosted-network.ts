@@ -265,7 +265,9 @@ class NodeRoutes {
   ): NodeRoute {
     return new LocalNodeRoute(closing, (shutdownSignal) =>
       createNodeMethods(
-        recordCommands(name, this.commands, (onPublish) => create(shutdownSignal, onPublish)),
+        recordCommands(name, this.commands, this.network.scenario.course, (onPublish) =>
+          create(shutdownSignal, onPublish),
+        ),
         shutdownSignal,
       ),
     );
@@ -478,10 +480,13 @@ const UNREPLAYABLE_METHODS = [
 function recordCommands(
   node: string,
   history: CommandHistory,
+  isCourseMode: boolean,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
-  const service = createService(({ messages, destination, minReplicas }) => {
+  const service = createService(({ messages, destination, minReplicas, requestId }) => {
     if (destination !== '' || minReplicas > 1) return;
+    // The request ID travels with the rumor, so the replay's packets differ without it.
+    if (requestId !== '' && !isCourseMode) history.omit(`the request ID of a message from ${node}`);
     if (messages.every(isPlainText))
       for (const { payload: text } of messages) history.add({ $case: 'publish', value: { node, text } });
     else history.omit(`a message with a topic or a binary payload from ${node}`);

@@ -35,7 +35,7 @@ timeline:
 const DELAYS = ['10-40 ms', '0', '0.3-1.7 ms'];
 
 /** Issues or schedules a random command. Many commands are invalid in the network's state and are rejected. */
-function command({ networks, node }: TestServer, random: Random): Promise<unknown> {
+function command({ networks, node }: TestServer, random: Random, isCourseMode: boolean): Promise<unknown> {
   const pick = <T>(...all: T[]): T => all[random.below(all.length)] as T;
   const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
   const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
@@ -62,7 +62,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
       });
   return pick<() => Promise<unknown>>(
     ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
-    () => node(a).sendMessage({ text: 'now', requestId: pick('', 'once') }),
+    () => node(a).sendMessage({ text: 'now', requestId: pick('', isCourseMode ? 'once' : '') }),
     () => node(a).batchSendMessages({ texts: ['one', 'two', 'three'] }),
     () => networks[pick('crashNodes', 'pauseNodes', 'resumeNodes')]({ nodes }),
     () => networks.restartNodes(restart),
@@ -95,23 +95,34 @@ async function expectReplayMatches(networks: TestServer['networks'], failure = '
   expect((await networks.getReplay({})).replay).toEqual(replay);
 }
 
-test.each(seeds(12))(
-  'replaying random commands reproduces the same run (seed %i)',
+test.each(seeds(12).flatMap((seed) => [[seed, false] as const, [seed, true] as const]))(
+  'replaying random commands reproduces the same run (seed %i, course: %s)',
   { tags: ['slow'] },
-  async (seed) => {
+  async (seed, course) => {
     onTestFailed(() => console.error(replayHint(seed)));
     const [server, random] = [await startTestServer(), new Random(seed)];
     const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
     await server.networks.createNetwork({
       shape: { $case: 'networkFile', value: file },
+      course,
+      strategy: 'tree',
       seed: BigInt(seed),
       digest: true,
     });
-    for (let count = 0; count < 50; count++) await command(server, random);
+    for (let count = 0; count < 50; count++) await command(server, random, course);
     expect((await server.networks.getReplay({})).replay?.actions.length).toBeGreaterThan(2);
     await expectReplayMatches(server.networks, (await server.networks.getNetwork({})).network?.failure);
   },
 );
+
+test('a replay includes a message with a request ID, and lists the request ID as omitted', async () => {
+  const { networks, node } = await startTestNetwork('line', 2);
+  await node('n1').sendMessage({ text: 'hello', requestId: 'once' });
+  expect(await networks.getReplay({})).toMatchObject({
+    replay: { actions: [{ action: { $case: 'publish' } }] },
+    omitted: [expect.stringContaining('the request ID of a message from n1')],
+  });
+});
 
 test.each([1, 2, 3])('a replay reproduces random faults and the default jitter (seed %i)', async (seed) => {
   const { networks, node } = await startTestNetwork('ring', 4, {
@@ -282,7 +293,7 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   { tags: ['slow'] },
   async (_name, request) => {
     const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
-    await networks.createNetwork({ ...request, digest: true });
+    await networks.createNetwork({ ...request, course: true, digest: true });
     await networks.advance({ duration: toDuration(100) });
     await node('n1').sendMessage({ text: 'a', requestId: 'once' });
     await node('n1').sendMessage({ text: 'a', requestId: 'once' });
