@@ -208,9 +208,8 @@ func (t transcript) steps18To20CrashAndRestart() {
 	t.await("n5", peerster.VersionVector{"n1": 4})
 	check(t.T, t.network.Restart(t.ctx, "n4"))
 	t.await("n4", peerster.VersionVector{"n1": 4, "n5": 2})
-	t.equal(next(), " 0 ") // The reset entry has no origin, ID or text.
-	replayed := []string{next(), next(), next(), next(), next(), next()}
-	t.equal(slices.Contains(replayed, "n1 1 hello") && slices.Contains(replayed, "n1 4 without n4"), true)
+	t.equal(next(), " 0 ")             // The reset entry has no origin, ID or text.
+	t.equal(next(), "n1 4 without n4") // The watch does not repeat the other rumors.
 	t.equal(len(t.texts("n4", &pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_RUMOR})), 6)
 	t.converge(peerster.VersionVector{"n1": 4, "n5": 2})
 }

@@ -95,7 +95,7 @@ const VALUES: { readonly [U in keyof ValueTypeByUnit]: readonly ValueTypeByUnit[
   faultKinds: [['partition']],
   memory: ['lost'],
   settings: [{ antiEntropy: 300 }],
-  strategy: ['simple'],
+  strategy: ['mongering'],
   text: ['hello'],
 };
 

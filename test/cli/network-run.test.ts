@@ -34,7 +34,10 @@ describe('peerster network run', () => {
     tags: ['slow'],
   }, async () => {
     const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // At this bandwidth, 74 bytes take 0.01 ms.
-    const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
+    const path = file(
+      'near.yaml',
+      `course: true\nstrategy: tree\nnodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`,
+    );
     expect((await network('run', path, '--json')).io.stdout).toMatch(/"completion": ?0\.33,/);
     const { io } = await network('run', path);
     expect(io.stdout).toMatch(/time to 100% +0\.33 ms +0\.3 ms\n/);

@@ -184,9 +184,8 @@ async function steps18To20CrashAndRestart(network: Network): Promise<void> {
   await network.restart(['n4']);
   await network.node('n4').awaitRumors({ n1: 4, n5: 2 });
   expect(await next(watch)).toMatchObject({ kind: MessageKind.MESSAGE_KIND_RESET });
-  const replayed: (string | undefined)[] = [];
-  while (replayed.length < 6) replayed.push((await next(watch)).text);
-  expect(replayed).toEqual(await texts(network.node('n4'), { kind: MessageKind.MESSAGE_KIND_RUMOR }));
+  expect((await next(watch)).text).toBe('without n4'); // The watch does not repeat the other rumors.
+  expect(await texts(network.node('n4'), { kind: MessageKind.MESSAGE_KIND_RUMOR })).toHaveLength(6);
   await watch.return?.();
   expect(await network.awaitConverged()).toEqual({ n1: 4, n5: 2 });
 }

@@ -42,10 +42,10 @@ async function disturb(network: Network, engine: EmulatedEngine, random: Random)
 }
 
 describe.each([
-  { cluster: '', storage: false },
-  { cluster: '', storage: true },
-  { cluster: 'test', storage: false },
-  { cluster: 'test', storage: true },
+  { course: true, storage: false },
+  { course: true, storage: true },
+  { course: false, storage: false },
+  { course: false, storage: true },
 ])('with %o', (options) => {
   test.each(seeds(2))(
     'watches deliver what ListMessages returns across restarts (seed %i)',
@@ -70,15 +70,15 @@ describe.each([
         for await (const message of node.messages()) listed.push(identify(message));
         for (const { watch, read } of readers) {
           read.push(...(await readUntil(watch, `end of round ${round}`)));
-          // A watch in a cluster delivers each rumor once. Any other watch repeats the whole log after a reset.
+          // A watch delivers each rumor once, except that in the course mode it repeats the whole log after a reset.
           const reset = read.findLastIndex(({ kind }) => kind === MessageKind.MESSAGE_KIND_RESET);
-          const delivered = options.cluster
-            ? read.map(identify).filter((each) => listed.includes(each))
-            : read.slice(reset + 1).map(identify);
+          const delivered = options.course
+            ? read.slice(reset + 1).map(identify)
+            : read.map(identify).filter((each) => listed.includes(each));
           expect(delivered.toSorted(), replayHint(seed)).toEqual(listed.toSorted());
           const rumors = read.filter(({ kind }) => kind === MessageKind.MESSAGE_KIND_RUMOR).map(identify);
           const duplicates = rumors.filter((rumor, at) => rumors.indexOf(rumor) !== at);
-          expect(options.cluster ? duplicates : [], replayHint(seed)).toEqual([]);
+          expect(options.course ? [] : duplicates, replayHint(seed)).toEqual([]);
         }
       }
     },
@@ -86,7 +86,7 @@ describe.each([
 });
 
 test('a watch of all nodes delivers a reused ID from a node that was down when the watch started', async () => {
-  const network = await createEmbeddedNetwork({ topology: 'line', nodes: 1 });
+  const network = await createEmbeddedNetwork({ topology: 'line', nodes: 1, course: true });
   onTestFinished(() => network.close());
   await network.node('n1').send('old');
   await network.kill('n1');

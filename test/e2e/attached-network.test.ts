@@ -51,7 +51,7 @@ describe('AttachedEngine', () => {
       '-allow-attach',
       '-output=none',
       `-UIPort=${api.split(':')[1]}`,
-      `-gossipAddr=${gossip}`,
+      `--gossip-addr=${gossip}`,
     );
     await engine.restart(mortal, 'lost');
     expect(await engine.publish(mortal, 'here again')).toBe(1);

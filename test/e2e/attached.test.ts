@@ -105,7 +105,7 @@ async function expectEmptyNode({ node }: Connection): Promise<void> {
 test("a node that is attached to a test run detaches and restores its original messages when the run's lease expires", async () => {
   const [addresses] = (await startNodes(['n1'], `--data=${join(directory, 'data')}`)) as [NodeAddresses];
   const own = connect(addresses.api);
-  await own.node.sendMessage({ text: 'mine' });
+  const { epoch } = await own.node.sendMessage({ text: 'mine' });
   const { client, close } = connectToService(AttachmentServiceDefinition, addresses.api, {});
   await client.attach({ runId: 'r', leaseDuration: { seconds: 2n, nanos: 0 }, strategy: 'tree', seed: 1n });
   const originsOf = async () =>
@@ -121,7 +121,7 @@ test("a node that is attached to a test run detaches and restores its original m
     )
     .toBe(1);
   expect(await originsOf()).toEqual([]);
-  await expect.poll(originsOf).toEqual([{ origin: 'n1', lastId: 1 }]);
+  await expect.poll(originsOf).toEqual([{ origin: 'n1', epoch, lastId: 1 }]);
   await expect(client.updateAttachment({ runId: 'r' })).rejects.toThrow('n1 is no longer attached to this run');
   own.close();
   close();
@@ -131,10 +131,10 @@ test("messages that nodes published before they were attached to a run are kept 
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `--data=${join(directory, 'of-@')}`);
   const [first, ...others] = nodes.map(({ api }) => connect(api)) as [Connection, ...Connection[]];
   for (const { gossip } of nodes.slice(1)) await first.node.addPeer({ address: gossip });
-  await first.node.sendMessage({ text: 'mine' });
+  const { epoch } = await first.node.sendMessage({ text: 'mine' });
   const originsOf = async ({ node }: Connection) =>
     (await node.getVersionVector({}).catch(() => ({ versionVector: [] }))).versionVector;
-  const own = [{ origin: 'n1', lastId: 1 }];
+  const own = [{ origin: 'n1', epoch, lastId: 1 }];
   for (const each of [first, ...others]) await expect.poll(() => originsOf(each)).toEqual(own);
   const { status, errorLines } = await runCommand('network', 'run', writeFile(STORM), '--attach', writeList(nodes));
   expect([status, errorLines]).toEqual([0, []]);

@@ -32,8 +32,8 @@ describe('a node with a cluster name', () => {
     await red.send('for red only');
     const status = async () => (await runCommand('status', '--address', info.uiAddress)).lines.join('\n');
     await expect.poll(status).toMatch(/^Cluster: +red$.*^Messages: +1\nReplication: +no stalls$/ms);
-    await expect.poll(() => warnings.join()).toContain('start this node with --cluster=red');
-    await expect.poll(() => warnings.join()).toContain('start the sender with --cluster=red');
+    await expect.poll(() => warnings.join()).toContain('start this node with --join=SEED --cluster=red');
+    await expect.poll(() => warnings.join()).toContain('start the sender with --join=SEED --cluster=red');
     expect(await toArray(plain.messages())).toEqual([]);
   });
 
@@ -64,9 +64,9 @@ describe('a node with a cluster name', () => {
   });
 
   test.for([
-    ['red', 'blue', 'belongs to cluster "red", not "blue"'],
-    ['red', undefined, 'belongs to cluster "red"; start the node with --cluster=red'],
-    [undefined, 'red', 'was created without a cluster name'],
+    ['red', 'blue', 'was created in cluster "red" and cannot be used in cluster "blue"'],
+    ['red', undefined, 'cannot be used in the default mode; start the node with --cluster=red'],
+    [undefined, 'red', 'start the node without cluster options'],
   ] as const)('a data directory of cluster %s refuses cluster %s and stays usable', async ([first, second, error]) => {
     const directories = { data: newDirectory() };
     const node = await startNode('A', { cluster: first, directories });

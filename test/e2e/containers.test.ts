@@ -14,7 +14,7 @@ directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
 function startInContainer(): TestProcess {
-  const flags = ['-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', `-data=${join(directory, 'data')}`];
+  const flags = ['-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', `-data=${join(directory, 'data')}`];
   return programs.run('unshare', [...CONTAINER, process.execPath, PROGRAM, 'node', ...flags]);
 }
 

@@ -34,7 +34,7 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 `;
 
 test('a node keeps working in a halted terminal and exits cleanly when it closes', requires('python'), async () => {
-  const argv = [process.execPath, PROGRAM, 'node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready'];
+  const argv = [process.execPath, PROGRAM, 'node', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready'];
   const terminal = new TestProcess('python3', ['-c', HALT_TERMINAL, ...argv]);
   onTestFinished(() => void terminal.child.kill('SIGKILL'));
   const { uiAddress } = await terminal.ready();

@@ -80,7 +80,7 @@ describe('file commands', () => {
     const bob = await startBob();
     const lost = runCommand(...downloadArgs, bob.info.uiAddress);
     await bob.until(({ stdout }) => stdout.includes('film chunk 150 '));
-    const second = await programs.runToEnd('node', ...bobFlags, '-UIPort=0', '-gossipAddr=127.0.0.1:0');
+    const second = await programs.runToEnd('node', ...bobFlags, '-UIPort=0', '--gossip-addr=127.0.0.1:0');
     expect([second.status, second.errorLines]).toEqual([1, [expect.stringContaining('give each node its own')]]);
     await bob.stop('SIGKILL');
     await lost;

@@ -139,7 +139,7 @@ describe('node client commands', () => {
     ]);
   });
 
-  test('peerster watch reconnects after the node restarts, reports the reset and prints the new log', async () => {
+  test('peerster watch reconnects after the node restarts, reports the reset and prints the new messages', async () => {
     const keeper = await programs.localNode('-name=keeper');
     const peers = `-peers=${keeper.info.gossipAddress}`;
     const first = await programs.node('-name=watched', peers);
@@ -159,15 +159,15 @@ describe('node client commands', () => {
     await runCommand('send', 'three', '-a', keeper.info.uiAddress);
     const second = await programs.localNode('-name=watched', peers, `-UIPort=${first.info.uiAddress.split(':')[1]}`);
     await runCommand('send', 'four', '-a', second.info.uiAddress);
-    await watcher.until(() => texts().length >= 7);
+    await watcher.until(() => texts().length >= 5);
     expect(await watcher.stop('SIGINT')).toBe(0);
     expect(texts().slice(0, 2)).toEqual(['one', 'two']);
     expect(JSON.parse(watcher.lines[2] as string)).toEqual({
       kind: 'MESSAGE_KIND_RESET',
       resumeToken: expect.any(String),
     });
-    // Outside a cluster, a reset repeats earlier messages.
-    expect(texts().slice(3).toSorted()).toEqual(['four', 'one', 'three', 'two']);
+    // The watch recognizes the messages that it has already printed.
+    expect(texts().slice(3).toSorted()).toEqual(['four', 'three']);
     const resumed = programs.start(['watch', '--resume-token', resumeToken, '--address', second.info.uiAddress]);
     await resumed.until(() => resumed.lines.length > 0);
     expect(resumed.lines[0]).toMatch(/^\[reset: /);

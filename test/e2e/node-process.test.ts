@@ -59,7 +59,7 @@ describe('node process', () => {
       connection.close();
       expect((await watch.text()).trimEnd().split('\n').at(-1)).toContain('"reason":"CLOSED"');
       expect(node.errorLines).toEqual([expect.stringContaining('node started')]);
-      const again = await programs.localNode(`-UIPort=${uiAddress.split(':')[1]}`, `-gossipAddr=${gossipAddress}`);
+      const again = await programs.localNode(`-UIPort=${uiAddress.split(':')[1]}`, `--gossip-addr=${gossipAddress}`);
       expect(again.info).toMatchObject({ uiAddress, gossipAddress });
     },
   );

@@ -49,7 +49,7 @@ describe('a node with --json', () => {
 
   test('--json reports a startup failure as JSON', async () => {
     const { info } = await programs.localNode();
-    const late = programs.start(['node', '--json', '-name=late', '-UIPort=0', `-gossipAddr=${info.gossipAddress}`]);
+    const late = programs.start(['node', '--json', '-name=late', '-UIPort=0', `--gossip-addr=${info.gossipAddress}`]);
     expect(await late.exited).toBe(1);
     expect(parseAll(late)).toEqual([
       { ...COMMON, level: 'error', node: 'late', message: expect.stringContaining('the port is in use') },
@@ -63,7 +63,7 @@ describe('a node with --json', () => {
       "process.on('SIGUSR2', () => { process.emitWarning('old'); setImmediate(() => { throw new Error('broken'); }); });",
     );
     const node = programs.start(
-      ['node', '--json', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', '-log-level=warn'],
+      ['node', '--json', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', '-log-level=warn'],
       {
         NODE_OPTIONS: `--require=${fault}`,
       },
@@ -79,19 +79,19 @@ describe('a node with --json', () => {
 
 describe('the startup log line', () => {
   test.each([[[]], [['-log-level=info']]])(
-    'the startup log line reports the name, addresses and strategy with flags %j',
+    'the startup log line reports the name, addresses, mode and strategy with flags %j',
     async (flags) => {
       const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
       const { gossipAddress, uiAddress, webUrl } = node.info;
       expect(node.stderr.replace(/^\S+Z /, '')).toBe(
-        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} strategy=tree)\n`,
+        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} mode=default strategy=tree)\n`,
       );
       expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
     },
   );
 
   test('the startup log line is a JSON object with -log-format=json', async () => {
-    const node = await programs.localNode('-name=alice', '-log-format=json');
+    const node = await programs.localNode('-name=alice', '-log-format=json', '--course');
     const { gossipAddress, uiAddress } = node.info;
     expect(JSON.parse(node.stderr)).toEqual({
       ...COMMON,
@@ -100,6 +100,7 @@ describe('the startup log line', () => {
       message: 'node started',
       gossipAddress,
       uiAddress,
+      mode: 'course',
       strategy: 'mongering',
     });
   });

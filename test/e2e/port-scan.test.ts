@@ -50,7 +50,7 @@ test(
   async () => {
     const [closed, open] = await Promise.all([
       scan(10_000), // All default ports are at most 10000.
-      scan(10_000, `-UIAddr=${NODE}`, `-tls=${directory}`, '-GUIPort=8080', `-gossipAddr=${NODE}:${GOSSIP_PORT}`),
+      scan(10_000, `-UIAddr=${NODE}`, `-tls=${directory}`, '-GUIPort=8080', `--gossip-addr=${NODE}:${GOSSIP_PORT}`),
     ]);
     expect(closed).toEqual({ tcp: [], udp: false });
     expect(open).toEqual({ tcp: [8_080, 10_000], udp: true });

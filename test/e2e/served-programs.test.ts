@@ -49,7 +49,9 @@ test('AddNodes rejects a stdio node unless the network was created with an exter
   await node('other').sendMessage({ text: 'by lines' });
   await networks.awaitConverged({ timeout: { seconds: 60n } });
   expect((await node('n1').listMessages({})).messages.map(({ text }) => text)).toEqual(['by lines']);
-  await networks.createNetwork(networkRequest('line', 2, { name: 'ours' }));
+  await networks.createNetwork(networkRequest('line', 2, { name: 'plain' }));
+  await expect(networks.addNodes({ network: 'plain', nodes: [joining] })).rejects.toThrow('with the "course" option');
+  await networks.createNetwork(networkRequest('line', 2, { name: 'ours', course: true }));
   const late = await callError(networks.addNodes({ network: 'ours', nodes: [joining] }));
   expect(late).toMatchObject({
     reason: 'UNSUPPORTED',

@@ -14,7 +14,7 @@ afterEach(() => programs.killAll());
 const NODE_ARGS = [
   'node',
   '-UIPort=0',
-  '-gossipAddr=127.0.0.1:0',
+  '--gossip-addr=127.0.0.1:0',
   '-peers=127.0.0.1:9',
   '-set=antiEntropy=50',
   '-log-level=warn',

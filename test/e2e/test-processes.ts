@@ -162,7 +162,7 @@ export class TestProcesses {
 
   /** Starts a node in a child process and waits until it is ready. The node uses ephemeral ports by default. */
   async node(...argv: string[]): Promise<TestProcess & { readonly info: ReadyMessage }> {
-    const program = this.start(['node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...argv]);
+    const program = this.start(['node', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', ...argv]);
     return Object.assign(program, { info: await program.ready() });
   }
 
@@ -175,7 +175,7 @@ export class TestProcesses {
 
   /** Starts a node inside the test process and waits until it is ready. The node uses ephemeral ports by default. */
   async localNode(...argv: string[]): Promise<InProcessCommand & { readonly info: ReadyMessage }> {
-    const node = this.startLocally('node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...argv);
+    const node = this.startLocally('node', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', ...argv);
     return Object.assign(node, { info: await node.ready() });
   }
 

@@ -174,7 +174,8 @@ def steps_18_to_20_crash_and_restart(network: Network) -> None:
         network.restart("n4")
         network["n4"].await_rumors({"n1": 4, "n5": 2})
         assert next(watch).kind is MessageKind.RESET
-        assert [next(watch) for _ in range(6)] == network["n4"].messages(kind=MessageKind.RUMOR)
+        assert next(watch).text == "without n4"  # The watch does not repeat the other rumors.
+        assert len(network["n4"].messages(kind=MessageKind.RUMOR)) == 6
     assert network.await_converged() == {"n1": 4, "n5": 2}
 
 

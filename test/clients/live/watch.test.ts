@@ -38,7 +38,7 @@ test('a watch in a cluster yields each rumor once despite lost connections and n
   const options = { peers: [publisher], flags: ['--cluster=test', '-set=antiEntropy=100'] };
   let node = await start('alice', options);
   // Reuse the gossip address after each crash, so that the publisher still reaches the node.
-  options.flags.push(`-gossipAddr=${node.gossipAddress}`);
+  options.flags.push(`--gossip-addr=${node.gossipAddress}`);
   const proxy = new TcpProxy(node.address);
   const watched = await connectThrough(proxy);
   let [sent, received] = [0, 0];

@@ -30,18 +30,20 @@ async function listMessages({ node }: Connection): Promise<NodeMessage[]> {
   }
 }
 
-const toLine = ({ origin, id, text }: Pick<NodeMessage, 'origin' | 'id' | 'text'>): string => `${origin} ${id} ${text}`;
+const toLine = ({ origin, epoch, id, text }: Pick<NodeMessage, 'origin' | 'epoch' | 'id' | 'text'>): string =>
+  `${origin} ${epoch} ${id} ${text}`;
 
-test.concurrent.for(seeds(1))(
-  'a randomly killed node keeps every acknowledged message, adds no spurious ones and never reuses an ID or offset (seed %i)',
-  async (seed, { expect }) => {
+test.concurrent.for(seeds(1).flatMap((seed) => [false, true].map((course) => ({ seed, course }))))(
+  'a randomly killed node keeps every acknowledged message, adds no spurious ones and never reuses an ID or offset (seed $seed, course: $course)',
+  async ({ seed, course }, { expect }) => {
     const [port] = await freePorts(1);
-    const bob = await programs.node('-name=bob');
+    const bob = await programs.node('-name=bob', `--course=${course}`);
     const flags = [
       '-name=alice',
-      `-gossipAddr=127.0.0.1:${port}`,
+      `--course=${course}`,
+      `--gossip-addr=127.0.0.1:${port}`,
       `-peers=${bob.info.gossipAddress}`,
-      `-data=${join(directory, `${seed}`)}`,
+      `-data=${join(directory, `${seed}-${course}`)}`,
     ];
     const alice = new CrashTestNode(programs, new Random(seed), flags);
     for (let kills = 0; kills < KILLS; kills++) await alice.runUntilKilled();
@@ -54,11 +56,11 @@ test.concurrent.for(seeds(1))(
     expect(alice.reader.messages.map(toLine), 'messages received by the watch').toEqual(messages.map(toLine));
     expect([alice.reader.logResets, alice.incarnations.size]).toEqual([0, 1]);
 
-    for (const [text, { origin, id, resumeToken }] of alice.responses)
-      expect(toLine(messages[decodePosition(resumeToken) - 1] as NodeMessage)).toBe(`${origin} ${id} ${text}`);
+    for (const [text, sent] of alice.responses)
+      expect(toLine(messages[decodePosition(sent.resumeToken) - 1] as NodeMessage)).toBe(toLine({ ...sent, text }));
     expect(messages.filter(({ text }) => !alice.sent.has(text))).toEqual([]);
     expect(new Set(messages.map(({ text }) => text)).size).toBe(messages.length);
-    expect(new Set(messages.map(({ id }) => id)).size).toBe(messages.length);
+    expect(new Set(messages.map(({ epoch, id }) => `${epoch} ${id}`)).size).toBe(messages.length);
     await witness.node.awaitRumors({ versionVector: (await client.node.getVersionVector({})).versionVector });
     expect((await listMessages(witness)).map(toLine).sort(), 'messages stored by the peer').toEqual(
       messages.map(toLine).sort(),

@@ -22,48 +22,52 @@ afterAll(() => programs.killAll());
 
 const toLine = ({ id, text }: { readonly id: number; readonly text: string }): string => `${id} ${text}`;
 
-test("a message sent with min_replicas=2 survives the loss of the publishing node's disk", async () => {
-  const [port] = await freePorts(1);
-  const bob = await programs.node('-name=bob');
-  const carol = await programs.node('-name=carol', `-peers=${bob.info.gossipAddress}`);
-  const data = join(directory, 'alice');
-  const flags = [
-    '-name=alice',
-    `-gossipAddr=127.0.0.1:${port}`,
-    `-peers=${bob.info.gossipAddress},${carol.info.gossipAddress}`,
-    `-data=${data}`,
-  ];
-  const responses = new Map<string, SendMessageResponse>();
-  const publish = async ({ node }: Connection, text: string): Promise<void> => {
-    responses.set(text, await node.sendMessage({ text, minReplicas: 2 }));
-  };
+test.for([false, true])(
+  "a message sent with min_replicas=2 survives the loss of the publishing node's disk (course: %s)",
+  async (course) => {
+    const [port] = await freePorts(1);
+    const mode = `--course=${course}`;
+    const bob = await programs.node('-name=bob', mode);
+    const carol = await programs.node('-name=carol', mode, `-peers=${bob.info.gossipAddress}`);
+    const data = join(directory, `alice-${course}`);
+    const flags = [
+      '-name=alice',
+      mode,
+      `--gossip-addr=127.0.0.1:${port}`,
+      `-peers=${bob.info.gossipAddress},${carol.info.gossipAddress}`,
+      `-data=${data}`,
+    ];
+    const responses = new Map<string, SendMessageResponse>();
+    const publish = async ({ node }: Connection, text: string): Promise<void> => {
+      responses.set(text, await node.sendMessage({ text, minReplicas: 2 }));
+    };
 
-  for (let disk = 0; disk < DISKS; ) {
+    for (let disk = 0; disk < DISKS; ) {
+      const alice = await programs.node(...flags);
+      const client = connect(alice.info.uiAddress);
+      const sending = Array.from({ length: IN_FLIGHT }, (_, at) => publish(client, `text ${disk}.${at}`));
+      const isAcknowledged = await Promise.any(sending).then(
+        () => true,
+        () => false, // All calls can fail on a busy machine. Try again in that case.
+      );
+      if (isAcknowledged) disk++;
+      await alice.stop('SIGKILL');
+      rmSync(data, { recursive: true });
+      await Promise.allSettled(sending);
+      client.close();
+    }
+
     const alice = await programs.node(...flags);
-    const client = connect(alice.info.uiAddress);
-    const sending = Array.from({ length: IN_FLIGHT }, (_, at) => publish(client, `text ${disk}.${at}`));
-    const isAcknowledged = await Promise.any(sending).then(
-      () => true,
-      () => false, // All calls can fail on a busy machine. Try again in that case.
-    );
-    if (isAcknowledged) disk++;
-    await alice.stop('SIGKILL');
-    rmSync(data, { recursive: true });
-    await Promise.allSettled(sending);
-    client.close();
-  }
-
-  const alice = await programs.node(...flags);
-  const lastId = Math.max(...Array.from(responses.values(), ({ id }) => id));
-  for (const { info } of [alice, bob, carol]) {
-    await using node = Node.connect(info.uiAddress);
-    await node.awaitRumors({ alice: lastId }, { timeout: 60_000 });
-    const stored = new Set<string>();
-    for await (const message of node.messages()) stored.add(toLine(message));
-    expect([...responses].map(([text, { id }]) => toLine({ id, text })).filter((line) => !stored.has(line))).toEqual(
-      [],
-    );
-  }
-  expect(responses.size).toBeGreaterThanOrEqual(DISKS);
-  console.log(`${DISKS} disks lost, ${responses.size} messages acknowledged, none lost`);
-});
+    for (const { info } of [alice, bob, carol]) {
+      await using node = Node.connect(info.uiAddress);
+      for (const sent of responses.values()) await node.awaitMessage(sent, { timeout: 60_000 });
+      const stored = new Set<string>();
+      for await (const message of node.messages()) stored.add(toLine(message));
+      expect([...responses].map(([text, { id }]) => toLine({ id, text })).filter((line) => !stored.has(line))).toEqual(
+        [],
+      );
+    }
+    expect(responses.size).toBeGreaterThanOrEqual(DISKS);
+    console.log(`${DISKS} disks lost, ${responses.size} messages acknowledged, none lost`);
+  },
+);

@@ -74,7 +74,11 @@ test('SendMessage rejects min_replicas if the node has too few peers or the mess
 test('a node that lost its state never reuses a rumor ID for a message that is sent with min_replicas', {
   tags: ['slow'],
 }, async () => {
-  const server = await startTestNetwork('complete', 4, { links: { delay: undefined, loss: 0.4 } });
+  const server = await startTestNetwork('complete', 4, {
+    course: true,
+    strategy: 'tree',
+    links: { delay: undefined, loss: 0.4 },
+  });
   const { networks, node } = server;
   const texts: string[] = [];
   for (let round = 0; round < 20; round++) {
