@@ -14,7 +14,7 @@ import (
 )
 
 // dedup filters out rumors that a watch has already delivered. Only an origin, an epoch and an ID together identify a
-// rumor, so all other messages pass. Outside a cluster there are no epochs, and a restarted node can reuse an ID.
+// rumor, so all other messages pass. In the course mode, there are no epochs, and a restarted node can reuse an ID.
 type dedup struct {
 	// nodes has the sequences of each node. The node name is empty except in a watch of a network.
 	nodes map[string]map[sequenceKey]*sequence

@@ -311,6 +311,9 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 // remain, and nodes that the caller kills or pauses stay that way. InjectRandomFaults fails with reason INVALID_REQUEST
 // if a kind is unknown or the duration is not positive.
 //
+// Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their order
+// matters, create the network with [WithStorage], or put a version in the payload.
+//
 //	err := network.InjectRandomFaults(ctx, 10*time.Second, peerster.WithFaultNodes("n1..n3"))
 func (n *Network) InjectRandomFaults(ctx context.Context, duration time.Duration, options ...RandomFaultOption) error {
 	faults := &npb.RandomFaults{Duration: durationpb.New(duration)}

@@ -28,8 +28,8 @@ type sendOption func(*sendOptions)
 
 func (option sendOption) applyToSend(o *sendOptions) { option(o) }
 
-// AsBinary sends the payload as arbitrary bytes instead of text, which requires a cluster. Readers get the bytes from
-// [pb.NodeMessage.GetData].
+// AsBinary sends the payload as arbitrary bytes instead of text, which the course mode does not support. Readers get
+// the bytes from [pb.NodeMessage.GetData].
 //
 //	sent, err := node.Send(ctx, string(image), peerster.AsBinary())
 func AsBinary() SendOption {
@@ -42,7 +42,7 @@ type TopicOption struct{ topic string }
 func (o TopicOption) applyToSend(send *sendOptions) { send.topic = o.topic }
 
 // WithTopic sets the topic by which readers can filter the message: up to 255 ASCII letters, digits and "._-/:". A topic
-// requires a cluster.
+// is not supported in the course mode.
 func WithTopic(topic string) TopicOption { return TopicOption{topic} }
 
 // WithDestination makes [Node.Send] send a private message, without a topic, to the named node. The message can be

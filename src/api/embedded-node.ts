@@ -82,7 +82,10 @@ export interface EmbeddedSendOptions extends AttributeSource {
    * succeeds even if the node has to drop the message. No node stores the message. Requires `destination`. Default: false.
    */
   readonly bestEffort?: boolean | undefined;
-  /** Topic of the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster. Default: no topic. */
+  /**
+   * Topic of the rumor: up to 255 ASCII letters, digits and `._-/:`. Not supported in the course mode. Default: no
+   * topic.
+   */
   readonly topic?: string | undefined;
 }
 
@@ -90,7 +93,7 @@ export interface EmbeddedSendOptions extends AttributeSource {
 export interface EmbeddedWatchOptions {
   /** Start of the watch: the next new message, the oldest message, or a message's offset. Default: `now`. */
   readonly from?: 'now' | 'beginning' | number | undefined;
-  /** Yields only the rumors with this topic, and gaps, which may hide such rumors. Requires a cluster. */
+  /** Yields only the rumors with this topic, and gaps, which may hide such rumors. Not supported in the course mode. */
   readonly topic?: string | undefined;
   /** Ends the watch without an error. */
   readonly signal?: AbortSignal | undefined;
@@ -125,7 +128,7 @@ export interface Message extends OptionalAttributes {
   readonly kind: LogEntryKind | 'truncated';
   /** Name of the node that published the message. */
   readonly origin: string;
-  /** In a cluster, the run of the origin that published the rumor. IDs restart at 1 in each epoch. */
+  /** The run of the origin that published the rumor. IDs restart at 1 in each epoch. Not set in the course mode. */
   readonly epoch: string | undefined;
   /** The origin's sequential ID, starting at 1. Zero for simple and private messages. The last ID of a gap. */
   readonly id: number;
@@ -249,9 +252,9 @@ export class EmbeddedNode implements AsyncDisposable {
    * message and, if the node has a data directory, persisted it. A rumor first waits, without a time limit, while too
    * many earlier messages have reached none of the reachable neighbors (backpressure).
    *
-   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster.
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. The course mode does not support bytes.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.
-   *   For a topic or bytes, also `INVALID_REQUEST`, or `INVALID_STATE` outside a cluster.
+   *   For a topic or bytes, also `INVALID_REQUEST`, or `INVALID_STATE` in the course mode.
    */
   send(payload: string | Uint8Array, options: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {

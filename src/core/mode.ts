@@ -1,5 +1,6 @@
-// Everything that differs between a node that is compatible with the EPFL course (CS-438) and a node in a cluster. The
-// constructor of `Node` chooses `CourseMode` or `ClusterMode` (see modes/), and no other code tests the mode.
+// Everything that differs between the default mode and the course mode, which is compatible with the EPFL course
+// (CS-438). The constructor of `Node` chooses `CourseMode` or `ClusterMode` (see modes/), and no other code tests the
+// mode.
 
 import type { Content } from './protocol/content.js';
 import type { DropReason } from './protocol/events.js';
@@ -12,7 +13,9 @@ import type { OriginPolicy } from './rumors/rumor-store.js';
 
 /** The rules of one mode at one node. The optional methods are notifications that a mode may not need. */
 export interface Mode extends OriginPolicy {
-  /** Name of the node's cluster, which only hosts need. Undefined outside a cluster. */
+  /**
+   * Internal cluster name, which only hosts need: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode.
+   */
   readonly cluster: string | undefined;
   /** The origin of the rumors that this node publishes. */
   readonly origin: string;

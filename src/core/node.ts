@@ -5,7 +5,7 @@
 //   `UnicastServices`  private messages, file sharing and search (unicast-services.ts)
 //   `Drain`            the handover of messages before a graceful stop (broadcast/drain.ts)
 //   `SimpleMode`       flooding without IDs, which replaces `Broadcast` if it is enabled
-//   `Mode`             the rules that differ inside and outside a cluster (mode.ts)
+//   `Mode`             the rules that differ between the default mode and the course mode (mode.ts)
 //
 // A node is synchronous and does no I/O. Its host supplies the time, the random number generator and an outbox. The
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
@@ -284,10 +284,11 @@ export class Node {
    * when `hasFullBacklog` and `isWaitingForDisk` are false.
    *
    * @param message A text, or the result of `createContent`.
-   * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
+   * @param request The client request, which travels with the message in the default mode so that nodes recognize a
+   *   retry.
    * @returns The position of the message in the log.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, DISK_FAILED if the disk is full,
-   *   INVALID_REQUEST for an invalid topic, INVALID_STATE for a topic or a binary payload outside a cluster, or CLOSED
+   *   INVALID_REQUEST for an invalid topic, INVALID_STATE for a topic or a binary payload in the course mode, or CLOSED
    *   if the node is draining.
    */
   publish(message: string | Content, request?: PublishedRequest): number {
@@ -439,7 +440,7 @@ export class Node {
     return this.parts.name;
   }
 
-  /** The origin of the rumors that this node publishes: its name, joined with its epoch in a cluster. */
+  /** The origin of the rumors that this node publishes: its name, joined with its epoch in the default mode. */
   get origin(): string {
     return this.parts.origin;
   }

@@ -68,7 +68,8 @@ export class UnicastServices {
    * @param message A text, or the result of `createContent`.
    * @returns The position of the message in the log.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG, NO_ROUTE or CLOSED, DISK_FAILED if the disk is full,
-   *   INVALID_REQUEST for a topic, INVALID_STATE for bytes outside a cluster, or BACKLOG_FULL unless `hasRoomFor` the destination.
+   *   INVALID_REQUEST for a topic, INVALID_STATE for bytes in the course mode, or BACKLOG_FULL unless `hasRoomFor` the
+   *   destination.
    */
   sendPrivate(message: string | Content, destination: string): number {
     const content = this.checkMessage(message);
@@ -82,7 +83,7 @@ export class UnicastServices {
    *
    * @param message A text, or the result of `createContent`.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or CLOSED, INVALID_REQUEST for a topic or an invalid
-   *   name, or INVALID_STATE for bytes outside a cluster and in simple mode.
+   *   name, or INVALID_STATE for bytes in the course mode and in simple mode.
    */
   sendBestEffort(message: string | Content, destination: string): void {
     const content = this.checkMessage(message);

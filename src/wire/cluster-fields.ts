@@ -1,4 +1,4 @@
-// The ClusterFields message, which a rumor carries in a cluster. It contains the rumor's `ClusterFields` and the
+// The ClusterFields message, which a rumor carries in the default mode. It contains the rumor's `ClusterFields` and the
 // attributes of its content. The on-disk log uses the same encoding.
 
 import {

@@ -380,7 +380,7 @@ const RUMOR_TEXT = 0x1a;
 /** The two-byte tag of field 23. Without cluster fields, the field is unknown, as it is to course nodes. */
 export const RUMOR_DATA = 0xba;
 const RUMOR_KNOWN = 0b1110 | (0b11 << 22);
-/** The tags of a canonically encoded rumor in order, packed into one number: plain, in a cluster, and binary. */
+/** The tags of a canonically encoded rumor in order, packed into one number: basic, with cluster fields, and binary. */
 const CANONICAL_TAG_ORDERS = [0x0a101a, 0x0a101ab2, 0x0a101ab2ba];
 
 /**

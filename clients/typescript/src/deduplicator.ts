@@ -73,7 +73,8 @@ class Sequence {
 
 /**
  * Recognizes rumors that a watch reads again after a log reset. Only an origin, an epoch and an ID together identify a
- * rumor, so all other messages count as new. Outside a cluster there are no epochs, and a restarted node can reuse an ID.
+ * rumor, so all other messages count as new. In the course mode, there are no epochs, and a restarted node can reuse an
+ * ID.
  */
 export class Deduplicator {
   /** The sequences by node, and then by epoch and origin. The node name is empty except in a network-wide watch. */

@@ -365,6 +365,9 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * several seconds and can overlap. A crashed node restarts as with {@link Network.restart}. At the end, these faults
    * are healed and their nodes run again. Your own faults remain, and nodes that you kill or pause stay that way.
    *
+   * Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their
+   * order matters, create the network with `storage: true`, or put a version in the payload.
+   *
    * @throws {PeersterError} `INVALID_REQUEST` if a kind is unknown, a list is empty or the duration is not positive.
    * @example
    * ```ts

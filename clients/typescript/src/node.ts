@@ -41,8 +41,8 @@ export interface SendOptions extends CallOptions {
    */
   readonly bestEffort?: boolean | undefined;
   /**
-   * Topic by which readers can select the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster.
-   * Default: no topic.
+   * Topic by which readers can select the rumor: up to 255 ASCII letters, digits and `._-/:`. Not supported in the
+   * course mode. Default: no topic.
    */
   readonly topic?: string | undefined;
   /** Idempotency key. A retry with the same key and message returns the first response and publishes nothing. */
@@ -198,13 +198,13 @@ export class Node implements AsyncDisposable {
   /**
    * Publishes a rumor to all nodes, or sends a private message if `destination` is set.
    *
-   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in `data`. A
-   *   private message cannot have a topic.
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes, which the course mode does not support, arrive
+   *   in `data`. A private message cannot have a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
    *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry)
    *   or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
-   *   or `INVALID_STATE` outside a cluster. `BACKLOG_FULL` (code RESOURCE_EXHAUSTED) if the node's peers or its disk
+   *   or `INVALID_STATE` in the course mode. `BACKLOG_FULL` (code RESOURCE_EXHAUSTED) if the node's peers or its disk
    *   did not catch up within the timeout; nothing was published, so retry after `metadata.retryAfterSeconds`.
    */
   async send(payload: string | Uint8Array, sendOptions: SendOptions = {}): Promise<SendMessageResponse> {

@@ -53,7 +53,7 @@ export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {
 
 /**
  * Converts the filter of a request. Throws INVALID_REQUEST if the kind or the topic is invalid or if the criteria
- * contradict each other, and INVALID_STATE for a topic outside a cluster.
+ * contradict each other, and INVALID_STATE for a topic in the course mode.
  */
 export function toEntryFilter(filter: MessageFilter | undefined, supportsTopics: boolean): EntryFilter {
   const {

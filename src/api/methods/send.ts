@@ -263,7 +263,8 @@ export class MessageSender {
 
 /**
  * Returns the message of a SendMessage request. Throws INVALID_REQUEST if its fields are invalid or contradict each
- * other, INVALID_STATE if they require a cluster, and INVALID_TEXT or TEXT_TOO_LONG for an invalid payload.
+ * other, INVALID_STATE if the node's mode does not support them, and INVALID_TEXT or TEXT_TOO_LONG for an invalid
+ * payload.
  */
 export function readContent(request: SendMessageRequest, supportsTopics: boolean): Content {
   const { text, data, destination } = request;

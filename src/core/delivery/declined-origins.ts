@@ -1,9 +1,9 @@
 // A peer omits evicted and expired origins from its Statuses, which looks as if it were missing all of their rumors.
 // `DeclinedOrigins` keeps a node from sending those rumors again after every Status.
 //
-// In a cluster, members with different retention can differ in thousands of origins for good. A peer that has removed
-// origins therefore declines each of them once, up to an exact ID (T10 in docs/reference/protocol.md). The fingerprints
-// for that peer leave those origins out, so the fingerprints of two idle neighbors match.
+// In the default mode, nodes with different retention can differ in thousands of origins for good. A peer that has
+// removed origins therefore declines each of them once, up to an exact ID (T10 in docs/reference/protocol.md). The
+// fingerprints for that peer leave those origins out, so the fingerprints of two idle neighbors match.
 
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';

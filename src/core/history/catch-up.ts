@@ -159,6 +159,6 @@ const REPORT_PERIODS = 10;
 
 /**
  * Time after the start during which any rumor from a neighbor that has not reported counts as history, in milliseconds.
- * It applies outside a cluster, because those rumors have no publication time.
+ * It applies in the course mode, because those rumors have no publication time.
  */
 const MAX_UNDATED_HISTORY_MS = 60_000;

@@ -12,7 +12,8 @@
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.
 //
-// A gap is irreversible, so only a report from a configured peer or a cluster member can cause one.
+// A gap is irreversible, so only a report from a validated peer can cause one. In the course mode, the peer must also
+// be configured.
 //
 // A node that joins without the full history (join.ts) uses the same mechanism, but starts in the fetch phase.
 
@@ -84,7 +85,7 @@ export class History implements Timer {
   private readonly waits = new Map<string, Wait>();
   /** Index of the first neighbor to ask in the next round, if there are too many to ask at once. */
   private nextPeer = 0;
-  /** Exists only while a cluster node is joining with recent history. */
+  /** Exists only while a node in the default mode is joining with recent history. */
   private joinOrder: JoinOrder | undefined;
   private readonly offers: HistoryOffers;
   private memberSearch: HistorySearch | undefined;
@@ -357,7 +358,7 @@ export class History implements Timer {
     return false;
   }
 
-  /** Declines a removed origin, so that the peer stops offering it. In a cluster, `answerOffers` has done so. */
+  /** Declines a removed origin, so that the peer stops offering it. In the default mode, `answerOffers` has done so. */
   private refuse(origin: string, from: Peer): false {
     if (!this.parts.mode.declineToken)
       this.parts.context.outbox.send(this.parts.vector.withEntry(want(origin, DECLINED_ID)), from);

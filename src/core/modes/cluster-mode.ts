@@ -1,6 +1,7 @@
-// The mode of a node in a cluster (sections N and T of docs/reference/protocol.md). Each run of a node publishes under
-// a new epoch, so its IDs cannot be in use. This mode keeps a node's epochs in order (epoch-order.ts), finds its latest
-// epoch (epoch-index.ts), removes old epochs (origin-expiry.ts), and hides retried requests (retry-filter.ts).
+// The default mode, which plain nodes and the nodes of named clusters share (sections N and T of
+// docs/reference/protocol.md). Each run of a node publishes under a new epoch, so its IDs cannot be in use. This mode
+// keeps a node's epochs in order (epoch-order.ts), finds its latest epoch (epoch-index.ts), removes old epochs
+// (origin-expiry.ts), and hides retried requests (retry-filter.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
 import { fingerprint } from '../hashing/fingerprint.js';
@@ -40,7 +41,7 @@ interface ClusterModeHost extends EpochOrderHost {
   readonly membership: Membership | undefined;
 }
 
-/** The rules of one run of a node in a cluster. */
+/** The rules of one run of a node in the default mode. */
 export class ClusterMode implements Mode {
   readonly origin: string;
   readonly mayRecoverOwnRumors = false;

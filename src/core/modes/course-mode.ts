@@ -43,7 +43,7 @@ function hasNoEpoch(origin: string): boolean {
   return epochOf(origin) === '';
 }
 
-/** The rules of a node outside a cluster. Constants are getters, so that they take no space in large simulations. */
+/** The rules of a node in the course mode. Constants are getters, so that they take no space in large simulations. */
 export class CourseMode implements Mode {
   declare readonly cluster: undefined;
   /** Undefined once the node knows which IDs it has used. */

@@ -1,5 +1,5 @@
-// The content of a message: a text or binary payload and, in a cluster, attributes such as the topic (T11 to T13 in
-// docs/reference/protocol.md).
+// The content of a message: a text or binary payload and, in the default mode, attributes such as the topic (T11 to T13
+// in docs/reference/protocol.md).
 //
 // `CONTENT_ATTRIBUTES` defines every attribute once. The size, equality, key, validation and encoding of a content are
 // derived from that table, and so is the conversion from and to the API.
@@ -111,7 +111,7 @@ export function payloadSize({ size, attributes }: Content): number {
   return size - contentSize('', attributes);
 }
 
-/** Returns whether a content is text without attributes, which is all that nodes outside a cluster can carry. */
+/** Returns whether a content is text without attributes, which is all that nodes in the course mode can carry. */
 export function isPlainText(content: Content): content is Content & { readonly payload: string } {
   return typeof content.payload === 'string' && ATTRIBUTE_NAMES.every((name) => content.attributes[name] === '');
 }

@@ -82,7 +82,7 @@ export interface PacketRouter {
 /** The environment that all components of a node share: the node's name, clock, randomness, timers and outbox. */
 export interface Context {
   readonly name: string;
-  /** The origin of the rumors that this node publishes: its name, joined with its epoch in a cluster. */
+  /** The origin of the rumors that this node publishes: its name, joined with its epoch in the default mode. */
   readonly origin: string;
   /** Current monotonic time, in milliseconds. The value is constant while the node handles one input. */
   readonly now: number;

@@ -1,4 +1,4 @@
-// Epochs, which give each run of a cluster node its own sequence of rumor IDs (T1 in docs/reference/protocol.md).
+// Epochs, which give each run of a node its own sequence of rumor IDs (T1 in docs/reference/protocol.md).
 //
 // Inside the core and on the wire, a name and an epoch together are one ordinary origin string. The separator is a
 // control character, which a node name cannot contain. An origin without an epoch is just the node's name.
@@ -13,10 +13,10 @@ const SEPARATOR = '\x1f';
 const EPOCH_LENGTH = 16;
 const EPOCH_PATTERN = /^[0-9a-f]{16}$/;
 
-/** Maximum length of a node name in a cluster, in bytes. The name and the epoch must fit in one origin. */
+/** Maximum length of a node name in the default mode, in bytes. The name and the epoch must fit in one origin. */
 const MAX_CLUSTER_NODE_NAME_BYTES = LIMITS.nameBytes - SEPARATOR.length - EPOCH_LENGTH;
 
-/** Returns the origin under which a node publishes in an epoch. An empty epoch stands for a node outside a cluster. */
+/** Returns the origin under which a node publishes in an epoch. An empty epoch stands for a node in the course mode. */
 export function joinOrigin(name: string, epoch: string): string {
   return epoch === '' ? name : name + SEPARATOR + epoch;
 }

@@ -50,7 +50,7 @@ export const LIMITS = {
    */
   discoveredPeerOrigins: 16_384,
   /**
-   * Maximum number of ended origins that a cluster node remembers after retention has deleted their messages. Beyond
+   * Maximum number of ended origins that a node remembers after retention has deleted their messages. Beyond
    * the limit, the node refuses unknown origins that are as old as the forgotten ones. The limit is lower if the process
    * has little memory.
    */
@@ -226,7 +226,7 @@ export const LIMITS = {
    */
   requestIdLength: 128,
   /**
-   * Number of log entries within which a node in a cluster recognizes a retried request and does not deliver its
+   * Number of log entries within which a node in the default mode recognizes a retried request and does not deliver its
    * message again. The entry of the first attempt must also still be in the log.
    */
   retryWindow: 65_536,

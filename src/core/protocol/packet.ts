@@ -60,11 +60,13 @@ interface RumorFields {
   readonly id: number;
   /** The original encoding of the RumorMessage. Set only if re-encoding the fields would produce different bytes. */
   readonly raw: Uint8Array | undefined;
-  /** Set if the rumor was published in a cluster. A route rumor loses these fields once a later rumor follows it. */
+  /**
+   * Set if the rumor was published in the default mode. A route rumor loses these fields once a later rumor follows it.
+   */
   readonly cluster: ClusterFields | undefined;
 }
 
-/** The additional fields of a rumor that was published in a cluster. */
+/** The additional fields of a rumor that was published in the default mode. */
 export interface ClusterFields {
   /** Publication time according to the origin's clock, in Unix milliseconds. */
   readonly publishedAt: number;
@@ -122,7 +124,10 @@ export interface Fingerprints {
   /** Random salt for the hash. The salt changes regularly, so that an attacker cannot choose names that collide. */
   readonly salt: number;
   readonly ranges: readonly RangeFingerprint[];
-  /** Identifies the run for which the sender's `decline` messages hold. Set if a cluster node has removed origins. */
+  /**
+   * Identifies the run for which the sender's `decline` messages hold. Set if a node in the default mode has removed
+   * origins.
+   */
   readonly declineToken?: number | undefined;
 }
 
@@ -132,7 +137,7 @@ export interface HistoryRange {
   readonly firstId: number;
   /** The ID after the last rumor. Equal to `firstId` if the node has no rumors of the origin. */
   readonly nextId: number;
-  /** Publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
+  /** Publication time of the origin's newest rumor, in Unix milliseconds. Not set in the course mode. */
   readonly publishedAt: number | undefined;
   /** Set if the history has holes. The range is then the first unbroken range that ends after this ID. */
   readonly wantedId?: number;
@@ -357,7 +362,7 @@ export interface PrivateMessage extends Routed {
   readonly text: string;
   readonly destination: string;
   readonly hopLimit: number;
-  /** The payload of a binary message, which requires a cluster. The bytes must not be modified. */
+  /** The payload of a binary message, which the course mode does not support. The bytes must not be modified. */
   readonly data?: Uint8Array | undefined;
   /** True if no node may retransmit, deduplicate or store the message. Its ID then serves only to trace it. */
   readonly bestEffort?: boolean | undefined;
@@ -477,7 +482,7 @@ export const Capability = {
   gaps: 0x80_0000,
 } as const;
 
-/** The capabilities that do not depend on a node's strategy. Every member of a cluster has them. */
+/** The capabilities that do not depend on a node's strategy. Every node in the default mode has them. */
 export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes | Capability.history | Capability.fragments;
 
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */

@@ -306,7 +306,7 @@ export const SETTING_DEFINITIONS = {
   originExpiry: {
     type: 'duration',
     description:
-      'Age after which an origin counts as silent in a cluster, measured from the publication of its newest rumor. ' +
+      'Age after which an origin counts as silent in the default mode, measured from the publication of its newest rumor. ' +
       'A node removes a silent origin once it retains none of its messages, or if the table of origins is full. ' +
       'Retained messages are replicated whatever their age. ' +
       'Set to 0 to disable expiry.',

@@ -217,7 +217,7 @@ export function validateAttribute(name: AttributeName, value: string): void {
     : invalidRequest(`invalid ${name} "${escapeInvisibleCharacters(value)}": must consist of ${characters}`);
 }
 
-/** Returns the error for a topic or a binary payload outside a cluster. */
+/** Returns the error for a topic or a binary payload in the course mode. */
 export function plainTextRequiredError(): PeersterError {
   return new PeersterError(
     'INVALID_STATE',
@@ -225,7 +225,7 @@ export function plainTextRequiredError(): PeersterError {
   );
 }
 
-/** Throws INVALID_STATE if a content requires a cluster. */
+/** Throws INVALID_STATE if the course mode cannot carry a content. */
 export function checkPlainText(content: Content): void {
   if (!isPlainText(content)) throw plainTextRequiredError();
 }

@@ -76,7 +76,7 @@ export interface EntrySummary {
   readonly topic: string;
   /** Number of bytes that count toward the size limit of the log (see `messageSize`). */
   readonly size: number;
-  /** Publication time of a message in a cluster, in Unix milliseconds. */
+  /** Publication time of a message in the default mode, in Unix milliseconds. */
   readonly publishedAt?: number | undefined;
   readonly requestKey?: number | undefined;
   readonly routeCount?: number | undefined;

@@ -387,7 +387,7 @@ export interface RestoredState {
    * restored from an old backup.
    */
   readonly nextOwnId?: number | undefined;
-  /** The origin under which this node published its last message, if the node was in a cluster. */
+  /** The origin under which this node published its last message, if the node was in the default mode. */
   readonly lastOwnOrigin?: string | undefined;
   /** Whether the newest messages may be missing from the log, for example because the log is a copy. */
   readonly mayHaveLostData?: boolean;
@@ -404,7 +404,7 @@ export interface RestoredOrigin {
   readonly routes?: readonly IdRange[];
   /** The next hop of the route to the origin, if a route was known. */
   readonly nextHop: Peer | undefined;
-  /** Publication time of the origin's newest rumor, in Unix milliseconds. Known only in a cluster. */
+  /** Publication time of the origin's newest rumor, in Unix milliseconds. Unknown in the course mode. */
   readonly publishedAt?: number | undefined;
   /** Whether the origin was evicted or has expired, so that only its tombstone is restored. */
   readonly isRemoved?: boolean | undefined;
@@ -418,7 +418,7 @@ export interface RestoredMessages {
   /** The peers that delivered the first and the last message. */
   readonly firstSender: Peer | undefined;
   readonly lastSender: Peer | undefined;
-  /** Publication time of the last message, in Unix milliseconds. Known only in a cluster. */
+  /** Publication time of the last message, in Unix milliseconds. Unknown in the course mode. */
   readonly publishedAt: number | undefined;
 }
 

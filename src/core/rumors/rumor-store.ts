@@ -505,7 +505,7 @@ export class RumorStore {
       this.setDamaged(rumor.origin, rumor.id, false);
       return 'known';
     }
-    // IDs are reused only outside a cluster. There, a load lets the node compare the next copy of the rumor.
+    // IDs are reused only in the course mode. There, a load lets the node compare the next copy of the rumor.
     const stored = origin.get(rumor.id, rumor.cluster === undefined ? 'peer' : 'cached');
     if (stored === undefined || isSameRumor(stored, rumor)) return 'known';
     if (stored.kind === 'rumor') {

@@ -3,8 +3,8 @@
 // Peers may still have the rumors of a removed origin. Its tombstone keeps the next ID, so that the node neither
 // fetches nor delivers those rumors again. A later rumor brings the origin back at that ID.
 //
-// The number of tombstones is limited. In a cluster, a horizon replaces the oldest tombstones: an unknown origin's
-// messages from before that time may have been delivered already, so the node refuses them.
+// The number of tombstones is limited. In the default mode, a horizon replaces the oldest tombstones: an unknown
+// origin's messages from before that time may have been delivered already, so the node refuses them.
 //
 // Invariant: a tombstone is kept at least as long as the log contains a message of its origin.
 
@@ -15,7 +15,7 @@ interface Tombstone {
   readonly nextId: number;
   /** A log position that follows all messages of the origin. */
   readonly logEnd: number;
-  /** Publication time of the origin's newest rumor, in Unix milliseconds. Known only in a cluster. */
+  /** Publication time of the origin's newest rumor, in Unix milliseconds. Unknown in the course mode. */
   readonly publishedAt: number | undefined;
 }
 

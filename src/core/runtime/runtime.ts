@@ -53,9 +53,9 @@ export interface NodeOptions {
   /** This node's gossip address as `ip:port`, which is used as the relay address in simple mode. */
   readonly address: string;
   readonly peers: PeerList;
-  /** Name of the node's cluster. If unset, the node stays compatible with the EPFL course (CS-438). */
+  /** Internal cluster name: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. */
   readonly cluster?: string | undefined;
-  /** Converts monotonic time to Unix time, in milliseconds. Used only in a cluster. Defaults to virtual time. */
+  /** Converts monotonic time to Unix time, in milliseconds. Used only in the default mode. Defaults to virtual time. */
   readonly toWall?: ((at: number) => number) | undefined;
   /** Whether the node tracks stalled replication and its catch-up after the start. Default: true. */
   readonly detectsStalls?: boolean | undefined;

@@ -34,7 +34,7 @@ export interface NodeInfo {
 
 /** A read-only view of a node's log, version vector, peers and routes. */
 export interface NodeView {
-  /** Name of the node's cluster, if any. */
+  /** Internal cluster name: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. */
   readonly cluster?: string | undefined;
   readonly log: MessageLog;
   vector(): readonly Want[];

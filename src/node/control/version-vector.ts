@@ -12,7 +12,10 @@ export interface RequestedRumors {
   readonly lastId: number;
 }
 
-/** Returns the version vector. In a cluster, earlier epochs come first, so that a map by name keeps the latest one. */
+/**
+ * Returns the version vector. In the default mode, earlier epochs come first, so that a map by name keeps the latest
+ * one.
+ */
 export function listVersionVector(node: NodeView): readonly Want[] {
   const isLatest = ({ identifier }: Want): boolean =>
     resolveOrigin(node, { origin: nodeNameOf(identifier) }) === identifier;

@@ -51,11 +51,11 @@ const RESTART_GRACE_MS = 30_000;
 /** Time after which a pending write counts as a stall of the disk. */
 const STALL_TIMEOUT_MS = 5_000;
 
-/** Metadata key that stores the origin of this node's last message. Absent if the node was never in a cluster. */
+/** Metadata key that stores the origin of this node's last message. Absent in the course mode. */
 export const LAST_OWN_ORIGIN_KEY = 'last-own-origin';
 /** Metadata key that stores the incarnation of the log. */
 const INCARNATION_KEY = 'incarnation';
-/** Metadata key that stores when the incarnation began, in Unix milliseconds. Set only in a cluster. */
+/** Metadata key that stores when the incarnation began, in Unix milliseconds. Not set in the course mode. */
 const INCARNATION_TIME_KEY = 'incarnation-time';
 
 /**

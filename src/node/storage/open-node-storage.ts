@@ -62,8 +62,8 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions, onOp
 }
 
 /**
- * Returns the origin of the node's last message in a cluster. The metadata is part of the record of that origin's first
- * message, so it is outdated if that record is damaged and no snapshot has followed.
+ * Returns the origin of the node's last message in the default mode. The metadata is part of the record of that
+ * origin's first message, so it is outdated if that record is damaged and no snapshot has followed.
  */
 function recoverLastOwnOrigin(store: LogStore, name: string): string | undefined {
   const published = store.catalog.newest?.extents.findLast(

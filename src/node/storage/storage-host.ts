@@ -32,7 +32,10 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   /** Name of the node. If undefined, the name stored in the log is used, or `defaultName` if the log is new. */
   readonly name: string | undefined;
   readonly defaultName: string;
-  /** Name of the node's cluster, if any. It must match the cluster in which the log was created. */
+  /**
+   * Internal cluster name: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. It must match the
+   * cluster in which the log was created.
+   */
   readonly cluster?: string | undefined;
   /** The limits from which the size of the log's cache is derived. */
   readonly limits: Pick<MemoryLimits, 'logEntries' | 'logBytes'>;

@@ -34,7 +34,7 @@ interface AuditOptions {
 
 /** The initial configuration of an engine. Nodes, links and faults may change while the network runs. */
 export interface EngineOptions {
-  /** Name of the cluster that all nodes belong to. If unset, the nodes are compatible with the EPFL course. */
+  /** Internal cluster name of all nodes: `PLAIN_CLUSTER` for plain nodes, and undefined in the course mode. */
   readonly cluster?: string | undefined;
   /** Whether the nodes share a cluster key and encrypt all datagrams. Requires `cluster`. */
   readonly encrypted?: boolean | undefined;
@@ -143,8 +143,8 @@ export function deriveNodeRandom(seeds: Random, name: string, instance: number):
 }
 
 /**
- * Throws INVALID_SETTING if the network is a cluster and the node cannot be a member because of its program, strategy
- * or settings.
+ * Throws INVALID_SETTING if the network is not in the course mode but the node requires that mode because of its
+ * program, strategy or settings.
  */
 export function checkClusterNode(
   scenarioNode: ScenarioNode,

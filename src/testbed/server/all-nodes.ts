@@ -1,9 +1,9 @@
 // The pseudo-node `peerster-node: *`, which merges the messages that all nodes of a network accept into one stream.
 //
 // The watch opens one WatchRumors stream per node, reopens it after a crash or restart, and includes nodes that join
-// later. If a node has lost its log, the watch delivers a reset entry for that node and, in a cluster, drops the rumors
-// that the node delivers again. The resume token combines the tokens of all nodes, so a client can resume after its own
-// restart.
+// later. If a node has lost its log, the watch delivers a reset entry for that node and, in the default mode, drops the
+// rumors that the node delivers again. The resume token combines the tokens of all nodes, so a client can resume after
+// its own restart.
 
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
@@ -449,7 +449,7 @@ async function awaitMessage(
 function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest): () => boolean {
   const { pageToken, filter } = poll;
   const tokens = parseResumeTokens(pageToken, engine);
-  // Outside a cluster, the watch that accompanies this call refuses a topic.
+  // In the course mode, the watch that accompanies this call refuses a topic.
   const wanted = toEntryFilter(filter, true);
   const scanned = new WeakMap<object, number>(); // By log, because a node can restart during the wait.
   const hasMore = (): boolean =>

@@ -127,7 +127,7 @@ class Deduplicator:
     log is dropped only if such a range contains its ID. The highest ID alone would not be enough, because a later log
     can have rumors that an earlier log had skipped or evicted.
 
-    Only an origin, an epoch and an ID together identify a rumor, so all other messages pass. Outside a cluster there
+    Only an origin, an epoch and an ID together identify a rumor, so all other messages pass. In the course mode, there
     are no epochs, and a restarted node can reuse an ID.
     """
 

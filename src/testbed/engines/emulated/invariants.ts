@@ -52,7 +52,7 @@ interface CheckedState {
  *    same ID. A message that is part of a gap is never accepted.
  * 2. A node stores only messages that were published.
  * 3. Version vector entries never decrease, and every message that they cover was accepted or is part of a gap.
- *    Outside a cluster, an origin may replace its damaged message with a route rumor as a placeholder.
+ *    In the course mode, an origin may replace its damaged message with a route rumor as a placeholder.
  * 4. The numbers of neighbors and origins stay within their limits.
  * 5. Only the sender and the destination store a private message, and the message was actually sent.
  * 6. The hop limit of a unicast packet is nonnegative and below the largest `hopLimit` setting.
@@ -147,7 +147,7 @@ export class InvariantChecker {
         fail(1, node, `reported a gap at ${formatOrigin(origin)}:${firstId} too late`, now);
       firstChecked.set(origin, id + 1);
       gapEnds.set(origin, id + 1);
-      // Only outside a cluster is a node's name also its origin.
+      // Only in the course mode is a node's name also its origin.
       if (origin === node.name && entry.gap.reason === 'damaged') setOf(this.routes, origin).add(id);
       return;
     }

@@ -278,7 +278,7 @@ export class Trace {
   private recordBroadcast(at: number, node: number, origin: string, id: number, content: Content): void {
     const isNewId = id === 0 || id > (this.lastIds.get(origin) ?? 0);
     if (isNewId) this.lastIds.set(origin, id);
-    // A restarted node reports its stored log again. Outside a cluster, it can also reuse an ID for another message.
+    // A restarted node reports its stored log again. In the course mode, it can also reuse an ID for another message.
     else if (!this.index.hasRumor(origin, id)) return;
     const message = this.findRumor(origin, id, this.nameOf(node), content.payload, hashPayload(content.payload));
     message.topic = content.attributes.topic;
