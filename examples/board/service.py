@@ -1,9 +1,9 @@
-"""Records every delivery in a cluster exactly once, even if this program or the nodes are killed.
+"""Records every delivery in a network exactly once, even if this program or the nodes are killed.
 
 Start two nodes and the service, each in its own terminal:
 
-    peerster node --name=n1 --ui-port=10001 --gossip-addr=127.0.0.1:5001 --data=n1 --cluster=board
-    peerster node --name=n2 --ui-port=10002 --gossip-addr=127.0.0.1:5002 --data=n2 --cluster=board --join=127.0.0.1:5001
+    peerster node --name=n1 --ui-port=10001 --gossip-addr=127.0.0.1:5001 --data=n1
+    peerster node --name=n2 --ui-port=10002 --gossip-addr=127.0.0.1:5002 --data=n2 --peers=127.0.0.1:5001
     python examples/board/service.py board.db 127.0.0.1:10001 127.0.0.1:10002
 
 Then publish a message and list the recorded deliveries:

@@ -1,6 +1,6 @@
 """Checks that service.py records every delivery exactly once.
 
-The program starts a cluster of ``peerster node`` processes with data directories. It publishes messages while it
+The program starts a network of ``peerster node`` processes with data directories. It publishes messages while it
 repeatedly kills the service, and kills, suspends and restarts the nodes.
 
     python examples/board/trial.py 600  # Runs for 600 seconds.
@@ -37,7 +37,7 @@ class Trial:
         self.database = directory / "board.db"
         self.nodes: list[Node] = []
         for name in (f"n{number}" for number in range(1, NODE_COUNT + 1)):
-            node = Node.start(name, cluster="board", join=self.nodes, data=directory / name)
+            node = Node.start(name, peers=self.nodes, data=directory / name)
             self.nodes.append(cleanup.enter_context(node))
         self.states = dict.fromkeys(self.nodes, "up")
         self.service = self.start_service()

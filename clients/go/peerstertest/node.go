@@ -37,7 +37,7 @@ const maxReportedLines = 20
 // StartNode calls [peerster.StartNode] and stops the node when the test ends. It calls t.Fatal if the node does not
 // start. Downloads go to a temporary directory. If the test fails, the node's last output is logged.
 //
-//	alice := peerstertest.StartNode(t, "alice", "--cluster=test", "--anti-entropy=10")
+//	alice := peerstertest.StartNode(t, "alice", "--anti-entropy=10")
 func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	t.Helper()
 	flags = append([]string{"--downloads=" + t.TempDir()}, flags...)

@@ -50,6 +50,14 @@ def test_documented_tests_pass(pytester: pytest.Pytester, engine: str, tests: li
     )
 
 
+def test_the_readme_test_survives_a_restart_that_loses_messages_in_the_course_mode(pytester: pytest.Pytester) -> None:
+    test = TESTS[0].replace("(peerster_network)", "(peerster_network, seed)").replace("nodes=5", "nodes=5, seed=seed")
+    test = 'import pytest\n@pytest.mark.parametrize("seed", range(1, 11))' + test
+    pytester.makepyfile(test_default=test, test_course=test.replace("nodes=5", "nodes=5, course=True"))
+    pytester.runpytest_inprocess("test_default.py").assert_outcomes(passed=10)
+    pytester.runpytest_inprocess("test_course.py", "-x").stdout.fnmatch_lines(["*= 1 failed*"])
+
+
 SUBSTITUTIONS = {
     # Use a few unsandboxed nodes in virtual time. Ten nodes on sockets need ten seconds and an idle machine.
     'nodes=10, external="students/ann"': (

@@ -74,7 +74,7 @@ async function runProject(heading: string, language: string) {
 
 /** Masks the fields that vary between runs, and removes white space because the pages format JSON compactly. */
 function normalize(json: string): string {
-  return json.replaceAll(/"(resumeToken|acceptTime)": ?"[^"]+"/g, '"$1": "…"').replaceAll(/\s/g, '');
+  return json.replaceAll(/"(resumeToken|acceptTime|epoch)": ?"[^"]+"/g, '"$1": "…"').replaceAll(/\s/g, '');
 }
 
 describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
