@@ -50,10 +50,7 @@ export type StrategyFactory<Parameters = StrategyParameters> = (node: StrategyCo
 /** The API through which a custom strategy observes and controls its node. */
 export interface StrategyContext<Parameters = StrategyParameters> {
   readonly name: string;
-  /**
-   * The `origin` of the rumors that this node publishes. It includes the epoch, so it equals `name` only in the course
-   * mode.
-   */
+  /** The `origin` of the rumors that this node publishes. It equals `name` unless the node is in a cluster. */
   readonly origin: string;
   /** This node's address. Send it in a strategy message so that other nodes can `connect` to this node. */
   readonly address: string;

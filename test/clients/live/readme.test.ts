@@ -120,6 +120,7 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('grpc
       const ports = await freePorts(documentedPorts.length);
       const page = readPage(name)
         .replace(/^GOBIN=.*$/m, '') // The README test covers the installation.
+        .replaceAll(/^<!-- not run: [^\n]*\n```sh\n.*?^```/gms, '')
         .replaceAll(/\b\d{4,5}\b/g, (number) => String(ports[documentedPorts.indexOf(number)] ?? number));
       const project = join(directory.path, name);
       mkdirSync(project, { recursive: true });
