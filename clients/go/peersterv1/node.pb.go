@@ -807,8 +807,8 @@ type NodeMessage struct {
 	Node string `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
 	// The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
 	//
-	// In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-	// Outside a cluster, the field is not set.
+	// A node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+	// In the course mode, the field is not set.
 	Epoch *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	// True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
 	// and its `resume_token` marks the position that the watch has reached in the log.
@@ -989,7 +989,7 @@ type VersionVectorEntry struct {
 	// The highest ID up to which every rumor from the origin is present. A value of 0 means that the first rumor is
 	// missing.
 	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
-	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
 	// per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
 	// entry refers to the origin's latest known epoch.
 	Epoch         *string `protobuf:"bytes,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
@@ -1749,7 +1749,7 @@ type ReplicationStall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the node that published the rumors.
 	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The epoch in which the rumors were published. Set only in a cluster.
+	// The epoch in which the rumors were published. Not set in the course mode.
 	Epoch *string `protobuf:"bytes,2,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	// The gossip address (`ip:port`) of the peer that is furthest ahead.
 	Peer string `protobuf:"bytes,3,opt,name=peer,proto3" json:"peer,omitempty"`
@@ -1943,8 +1943,8 @@ type SendMessageRequest struct {
 	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
 	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
 	// destination returns the original response and does not publish the message again. The node keeps the last 4,096
-	// request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
-	// returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+	// request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+	// lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
 	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
@@ -1959,7 +1959,7 @@ type SendMessageRequest struct {
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
 	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-	// Requires a cluster, and cannot be combined with `destination`.
+	// Not supported in the course mode. Cannot be combined with `destination`.
 	Topic string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
 	// never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
@@ -2081,7 +2081,7 @@ type SendMessageRequest_Text struct {
 }
 
 type SendMessageRequest_Data struct {
-	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster.
+	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode.
 	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof"`
 }
 
@@ -2098,7 +2098,7 @@ type SendMessageResponse struct {
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages.
 	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2171,10 +2171,11 @@ type BatchSendMessagesRequest struct {
 	// The payloads of 1 to 1,000 text messages, each 1 to 8,192 bytes of UTF-8. Exactly one of `texts` and `data` is
 	// required. The whole request must fit in 4 MiB.
 	Texts []string `protobuf:"bytes,1,rep,name=texts,proto3" json:"texts,omitempty"`
-	// The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be
-	// combined with `texts`.
+	// The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Not supported in the course mode.
+	// Cannot be combined with `texts`.
 	Data [][]byte `protobuf:"bytes,5,rep,name=data,proto3" json:"data,omitempty"`
-	// Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster.
+	// Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Not supported in the course
+	// mode.
 	Topic string `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
 	// payloads and topic returns the original response and publishes nothing. A batch counts as one of the 4,096 request
@@ -2273,7 +2274,7 @@ type BatchSendMessagesResponse struct {
 	LastId uint32 `protobuf:"varint,3,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages.
 	ResumeToken string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	// The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster.
+	// The epoch in which the rumors were published (see `NodeMessage.epoch`). Not set in the course mode.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2356,7 +2357,7 @@ type MessageFilter struct {
 	// `kind` must be unset or MESSAGE_KIND_PRIVATE.
 	Conversation string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	// Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-	// topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+	// topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
 	Topic         string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6127,7 +6128,7 @@ func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
 // Response message for NodeService.GetVersionVector.
 type GetVersionVectorResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The version vector, with one entry per origin or, in a cluster, one entry per origin and epoch.
+	// The version vector, with one entry per origin and epoch.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6492,7 +6493,7 @@ type TraceEvent struct {
 	SearchId uint32 `protobuf:"varint,18,opt,name=search_id,json=searchId,proto3" json:"search_id,omitempty"`
 	// The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED.
 	SearchEndReason SearchEndReason `protobuf:"varint,19,opt,name=search_end_reason,json=searchEndReason,proto3,enum=peerster.v1.SearchEndReason" json:"search_end_reason,omitempty"`
-	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. For
 	// EVENT_KIND_MEMBER, this is the member's epoch.
 	Epoch *string `protobuf:"bytes,40,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	// True if the event is about a best-effort message. Set for EVENT_KIND_CLIENT, EVENT_KIND_PRIVATE and

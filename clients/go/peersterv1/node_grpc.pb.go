@@ -120,7 +120,7 @@ type NodeServiceClient interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
 	//     set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
 	//     `best_effort` is set without a valid `destination` or with `request_id`.
-	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
 	//     `best_effort` is set, but the node runs in simple mode.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
 	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -153,7 +153,7 @@ type NodeServiceClient interface {
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
 	//     long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
 	//     error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
 	//   - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -182,7 +182,7 @@ type NodeServiceClient interface {
 	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
 	//     token belongs to a different log. Metadata: `oldestOffset`.
 	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
 	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
 	// Streams messages as the node accepts them, including simple and private messages.
 	//
@@ -205,7 +205,7 @@ type NodeServiceClient interface {
 	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
 	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
 	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
 	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
 	// Adds a configured peer to the node.
 	//
@@ -794,7 +794,7 @@ type NodeServiceServer interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
 	//     set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
 	//     `best_effort` is set without a valid `destination` or with `request_id`.
-	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
 	//     `best_effort` is set, but the node runs in simple mode.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
 	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -827,7 +827,7 @@ type NodeServiceServer interface {
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
 	//     long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
 	//     error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
 	//   - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -856,7 +856,7 @@ type NodeServiceServer interface {
 	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
 	//     token belongs to a different log. Metadata: `oldestOffset`.
 	//   - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
 	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
 	// Streams messages as the node accepts them, including simple and private messages.
 	//
@@ -879,7 +879,7 @@ type NodeServiceServer interface {
 	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
 	//   - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
 	//     backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
 	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
 	// Adds a configured peer to the node.
 	//

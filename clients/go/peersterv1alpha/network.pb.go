@@ -2229,8 +2229,8 @@ func (x *ExternalProgram) GetDeliveryPattern() string {
 // The configuration of a node to add to a network.
 type NewNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Optional. The name of the node, up to 255 bytes. The name must differ from those of all current and removed nodes.
-	// If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
+	// Optional. The name of the node, up to 238 bytes (255 in the course mode). The name must differ from those of all
+	// current and removed nodes. If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Optional. Protocol settings that override the network's settings for this node, keyed by the names in
 	// docs/reference/settings.md.
@@ -6411,7 +6411,7 @@ type BestEffortSend_Text struct {
 }
 
 type BestEffortSend_Data struct {
-	// The payload of a binary message. Requires a cluster.
+	// The payload of a binary message. Not supported in the course mode.
 	Data []byte `protobuf:"bytes,3,opt,name=data,proto3,oneof"`
 }
 
@@ -8228,7 +8228,7 @@ type AcceptedEvent struct {
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself.
 	Sender string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
-	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8584,7 +8584,7 @@ type RumorAtNode struct {
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Required. The name of the node that is expected to receive the rumor.
 	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	// Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch.
+	// Optional. The epoch of the rumor. The default is the origin's latest epoch.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9061,7 +9061,7 @@ type MissingRumors struct {
 	ReplicaCount uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
 	// Up to 10 reasons why the rumors have not arrived.
 	Obstacles []*Obstacle `protobuf:"bytes,7,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
-	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9266,7 +9266,7 @@ type NetworkRumor struct {
 	PublishTime *durationpb.Duration `protobuf:"bytes,5,opt,name=publish_time,json=publishTime,proto3" json:"publish_time,omitempty"`
 	// The number of running nodes that have the rumor.
 	ReplicaCount uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
-	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9497,7 +9497,7 @@ type GetRumorRequest struct {
 	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned.
 	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch.
+	// Optional. The epoch of the rumor. The default is the origin's latest epoch.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

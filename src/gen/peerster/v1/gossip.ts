@@ -23,7 +23,7 @@ export const protobufFileName = "peerster/v1/gossip.proto";
 /**
  * The contents of every unencrypted datagram that nodes exchange.
  *
- * In a cluster, the datagram is an envelope, which sets only `cluster`, `packet` and optionally `version`.
+ * In the default mode, the datagram is an envelope, which sets only `cluster`, `packet` and optionally `version`.
  *
  * In every other packet, exactly one field must be set, except that `greeted_strategy_message` and `sequence` accompany
  * another field. Receivers drop any other packet. The fields do not form a `oneof` because a `oneof` decoder keeps only
@@ -69,7 +69,10 @@ export interface GossipPacket {
   keepalive:
     | Keepalive
     | undefined;
-  /** The name of the sender's cluster. Set only in an envelope. This field is a Peerster extension. */
+  /**
+   * The name of the sender's cluster, or `_` if it has no cluster options. Set only in an envelope. This field is a
+   * Peerster extension.
+   */
   cluster?:
     | string
     | undefined;
@@ -155,7 +158,7 @@ export interface GossipPacket {
     | undefined;
   /**
    * A piece of a packet that is too large for the path. Sent only to peers that have announced the fragments
-   * capability, and to cluster members. This field is a Peerster extension.
+   * capability, which includes every peer in the default mode. This field is a Peerster extension.
    */
   fragment:
     | Fragment
@@ -252,8 +255,8 @@ export interface SimpleMessage {
 /** A message that is gossiped to every node. The origin and the ID identify the rumor. */
 export interface RumorMessage {
   /**
-   * The name of the node that published the rumor, 1 to 255 bytes of UTF-8. In a cluster, the name is followed by the
-   * byte 0x1F and the node's epoch.
+   * The name of the node that published the rumor, 1 to 255 bytes of UTF-8. In the default mode, the name is followed
+   * by the byte 0x1F and the node's epoch.
    */
   origin?:
     | string
@@ -269,7 +272,7 @@ export interface RumorMessage {
   text?:
     | string
     | undefined;
-  /** Set if the rumor was published in a cluster. This field is a Peerster extension. */
+  /** Set if the rumor was published in the default mode. This field is a Peerster extension. */
   cluster:
     | ClusterFields
     | undefined;
@@ -281,7 +284,7 @@ export interface RumorMessage {
 }
 
 /**
- * The additional fields of a rumor that was published in a cluster. See "Epochs and expiry" in
+ * The additional fields of a rumor that was published in the default mode. See "Epochs and expiry" in
  * docs/reference/protocol.md.
  */
 export interface ClusterFields {
@@ -537,7 +540,7 @@ export interface HistoryRange {
   nextId?:
     | number
     | undefined;
-  /** The publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
+  /** The publication time of the origin's newest rumor, in Unix milliseconds. Not set in the course mode. */
   publishedAt?:
     | bigint
     | undefined;
@@ -573,8 +576,8 @@ export interface Fingerprints {
   /** The fingerprint of each range of origin names. */
   ranges: RangeFingerprint[];
   /**
-   * A nonzero number below 2^53 that identifies the sender's run. Set only by a cluster node that has removed origins.
-   * The sender's `decline` messages hold for as long as this number stays the same.
+   * A nonzero number below 2^53 that identifies the sender's run. Set only by a node in the default mode that has
+   * removed origins. The sender's `decline` messages hold for as long as this number stays the same.
    */
   declineToken?: bigint | undefined;
 }
@@ -626,7 +629,10 @@ export interface PrivateMessage {
   hopLimit?:
     | number
     | undefined;
-  /** The payload of a binary message, whose `text` is empty. Valid only in a cluster. This field is a Peerster extension. */
+  /**
+   * The payload of a binary message, whose `text` is empty. Invalid in the course mode. This field is a Peerster
+   * extension.
+   */
   data?:
     | Uint8Array
     | undefined;

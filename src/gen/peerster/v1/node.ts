@@ -802,8 +802,8 @@ export interface NodeMessage {
   /**
    * The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
    *
-   * In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-   * Outside a cluster, the field is not set.
+   * A node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+   * In the course mode, the field is not set.
    */
   epoch?:
     | string
@@ -825,7 +825,7 @@ export interface VersionVectorEntry {
    */
   lastId: number;
   /**
-   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
    * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
    * entry refers to the origin's latest known epoch.
    */
@@ -1004,7 +1004,7 @@ export interface MembershipSummary_TagsEntry {
 export interface ReplicationStall {
   /** The name of the node that published the rumors. */
   origin: string;
-  /** The epoch in which the rumors were published. Set only in a cluster. */
+  /** The epoch in which the rumors were published. Not set in the course mode. */
   epoch?:
     | string
     | undefined;
@@ -1049,7 +1049,7 @@ export interface SendMessageRequest {
    * Exactly one of `text` and `data` is required.
    */
   text: string;
-  /** The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster. */
+  /** The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode. */
   data?:
     | Uint8Array
     | undefined;
@@ -1061,8 +1061,8 @@ export interface SendMessageRequest {
   /**
    * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
    * destination returns the original response and does not publish the message again. The node keeps the last 4,096
-   * request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
-   * returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+   * request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+   * lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
    */
   requestId: string;
   /**
@@ -1085,7 +1085,7 @@ export interface SendMessageRequest {
   /**
    * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
    * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-   * Requires a cluster, and cannot be combined with `destination`.
+   * Not supported in the course mode. Cannot be combined with `destination`.
    */
   topic: string;
   /**
@@ -1108,7 +1108,7 @@ export interface SendMessageResponse {
   id: number;
   /** An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
-  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. */
   epoch?: string | undefined;
 }
 
@@ -1125,11 +1125,14 @@ export interface BatchSendMessagesRequest {
    */
   texts: string[];
   /**
-   * The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be
-   * combined with `texts`.
+   * The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Not supported in the course mode.
+   * Cannot be combined with `texts`.
    */
   data: Uint8Array[];
-  /** Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster. */
+  /**
+   * Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Not supported in the course
+   * mode.
+   */
   topic: string;
   /**
    * Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
@@ -1159,7 +1162,7 @@ export interface BatchSendMessagesResponse {
   lastId: number;
   /** An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
-  /** The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster. */
+  /** The epoch in which the rumors were published (see `NodeMessage.epoch`). Not set in the course mode. */
   epoch?: string | undefined;
 }
 
@@ -1179,7 +1182,7 @@ export interface MessageFilter {
   conversation: string;
   /**
    * Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-   * topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+   * topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
    */
   topic: string;
 }
@@ -1929,7 +1932,7 @@ export interface GetVersionVectorRequest {
 
 /** Response message for NodeService.GetVersionVector. */
 export interface GetVersionVectorResponse {
-  /** The version vector, with one entry per origin or, in a cluster, one entry per origin and epoch. */
+  /** The version vector, with one entry per origin and epoch. */
   versionVector: VersionVectorEntry[];
 }
 
@@ -2042,7 +2045,7 @@ export interface TraceEvent {
   /** The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED. */
   searchEndReason: SearchEndReason;
   /**
-   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. For
    * EVENT_KIND_MEMBER, this is the member's epoch.
    */
   epoch?:
@@ -12382,7 +12385,7 @@ export const NodeServiceDefinition = {
      * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
      *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
      *   `best_effort` is set without a valid `destination` or with `request_id`.
-     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
      *   `best_effort` is set, but the node runs in simple mode.
      * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
      *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -12424,7 +12427,7 @@ export const NodeServiceDefinition = {
      * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
      * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
      *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
      *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
      * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -12462,7 +12465,7 @@ export const NodeServiceDefinition = {
      * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
      *   token belongs to a different log. Metadata: `oldestOffset`.
      * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
      */
     listMessages: {
       name: "ListMessages",
@@ -12494,7 +12497,7 @@ export const NodeServiceDefinition = {
      * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
      * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
      *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
      */
     watchRumors: {
       name: "WatchRumors",
@@ -12944,7 +12947,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
    *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
    *   `best_effort` is set without a valid `destination` or with `request_id`.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
    *   `best_effort` is set, but the node runs in simple mode.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -12982,7 +12985,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
    *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -13016,7 +13019,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
    *   token belongs to a different log. Metadata: `oldestOffset`.
    * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
    */
   listMessages(
     request: ListMessagesRequest,
@@ -13044,7 +13047,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
    *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
    */
   watchRumors(
     request: WatchRumorsRequest,
@@ -13386,7 +13389,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
    *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
    *   `best_effort` is set without a valid `destination` or with `request_id`.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
    *   `best_effort` is set, but the node runs in simple mode.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -13424,7 +13427,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
    *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -13458,7 +13461,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
    *   token belongs to a different log. Metadata: `oldestOffset`.
    * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
    */
   listMessages(
     request: DeepPartial<ListMessagesRequest>,
@@ -13486,7 +13489,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
    *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
    */
   watchRumors(
     request: DeepPartial<WatchRumorsRequest>,

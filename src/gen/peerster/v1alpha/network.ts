@@ -1126,8 +1126,8 @@ export interface ExternalProgram {
 /** The configuration of a node to add to a network. */
 export interface NewNode {
   /**
-   * Optional. The name of the node, up to 255 bytes. The name must differ from those of all current and removed nodes.
-   * If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
+   * Optional. The name of the node, up to 238 bytes (255 in the course mode). The name must differ from those of all
+   * current and removed nodes. If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
    */
   name: string;
   /**
@@ -2000,7 +2000,7 @@ export interface BestEffortSend {
     /** The payload of a text message. */
     { $case: "text"; value: string }
     | //
-    /** The payload of a binary message. Requires a cluster. */
+    /** The payload of a binary message. Not supported in the course mode. */
     { $case: "data"; value: Uint8Array }
     | undefined;
 }
@@ -2371,7 +2371,7 @@ export interface AcceptedEvent {
   id: number;
   /** The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself. */
   sender: string;
-  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. */
   epoch?: string | undefined;
 }
 
@@ -2433,7 +2433,7 @@ export interface RumorAtNode {
   id: number;
   /** Required. The name of the node that is expected to receive the rumor. */
   node: string;
-  /** Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch. */
+  /** Optional. The epoch of the rumor. The default is the origin's latest epoch. */
   epoch?: string | undefined;
 }
 
@@ -2537,7 +2537,7 @@ export interface MissingRumors {
   replicaCount: number;
   /** Up to 10 reasons why the rumors have not arrived. */
   obstacles: Obstacle[];
-  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. */
   epoch?: string | undefined;
 }
 
@@ -2588,7 +2588,7 @@ export interface NetworkRumor {
     | undefined;
   /** The number of running nodes that have the rumor. */
   replicaCount: number;
-  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. */
   epoch?: string | undefined;
 }
 
@@ -2622,7 +2622,7 @@ export interface GetRumorRequest {
   pageSize: number;
   /** Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned. */
   pageToken: string;
-  /** Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch. */
+  /** Optional. The epoch of the rumor. The default is the origin's latest epoch. */
   epoch?: string | undefined;
 }
 

@@ -448,6 +448,9 @@ class Network:
         to several seconds and can overlap. A crashed node restarts as with ``restart``. At the end, these faults are
         healed and their nodes run again. Your own faults remain, and nodes that you kill or pause stay that way.
 
+        Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their
+        order matters, create the network with ``storage=True``, or put a version in the payload.
+
         Args:
             duration: Seconds of network time.
             kinds: Allowed kinds: ``"partition"``, ``"crash"``, ``"pause"``, ``"loss"``, ``"duplication"`` and

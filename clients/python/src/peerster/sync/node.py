@@ -258,10 +258,10 @@ class Node:
         """Publishes a rumor, or sends a private message if ``destination`` is set.
 
         Args:
-            text: Payload of 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in
-                ``Message.data``.
+            text: Payload of 1 to 8,192 bytes. A string is sent as UTF-8. Bytes, which the course mode does not support,
+                arrive in ``Message.data``.
             topic: Topic by which readers can select the message: up to 255 ASCII letters, digits and ``._-/:``.
-                Requires a cluster. A private message cannot have a topic.
+                Not supported in the course mode. A private message cannot have a topic.
             destination: Recipient of a private message, as a node or a name. If it is None, the message
                 goes to all nodes.
             best_effort: Sends the private message like a datagram, which can be lost, repeated or reordered. The call
@@ -282,7 +282,7 @@ class Node:
                 neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
                 case ``metadata["replicaCount"]`` is the number of replicas reached;
                 INVALID_REQUEST for an invalid topic;
-                INVALID_STATE for a topic or bytes outside a cluster; BACKLOG_FULL (code RESOURCE_EXHAUSTED) if the
+                INVALID_STATE for a topic or bytes in the course mode; BACKLOG_FULL (code RESOURCE_EXHAUSTED) if the
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can
                 retry after ``metadata["retryAfterSeconds"]``.
         """
@@ -358,7 +358,8 @@ class Node:
             origin: Includes only messages that this node published.
             kind: Includes only messages of this kind.
             conversation: Includes only private messages to or from this node.
-            topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
+            topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Not supported in the
+                course mode.
         """
         request = pb.ListMessagesRequest(page_size=1_000, filter=to.message_filter(origin, kind, conversation, topic))
         responses = pages(self.rpc.ListMessages, request, self._metadata)
@@ -392,7 +393,8 @@ class Node:
             origin: Includes only messages that this node published.
             kind: Includes only messages of this kind.
             conversation: Includes only private messages to or from this node.
-            topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
+            topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Not supported in the
+                course mode.
             timeout: Maximum time to wait for each message, in seconds. A foreground wait measures network time, and
                 defaults to 60 seconds on an emulated network and with the pytest fixtures. A background reader, or
                 any reader while the node is down, measures real time.

@@ -551,8 +551,8 @@ class NodeMessage(google.protobuf.message.Message):
     epoch: builtins.str
     """The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
 
-    In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-    Outside a cluster, the field is not set.
+    A node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+    In the course mode, the field is not set.
     """
     best_effort: builtins.bool
     """True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
@@ -612,7 +612,7 @@ class VersionVectorEntry(google.protobuf.message.Message):
     missing.
     """
     epoch: builtins.str
-    """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+    """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
     per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
     entry refers to the origin's latest known epoch.
     """
@@ -993,7 +993,7 @@ class ReplicationStall(google.protobuf.message.Message):
     origin: builtins.str
     """The name of the node that published the rumors."""
     epoch: builtins.str
-    """The epoch in which the rumors were published. Set only in a cluster."""
+    """The epoch in which the rumors were published. Not set in the course mode."""
     peer: builtins.str
     """The gossip address (`ip:port`) of the peer that is furthest ahead."""
     last_id: builtins.int
@@ -1079,7 +1079,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     Exactly one of `text` and `data` is required.
     """
     data: builtins.bytes
-    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster."""
+    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode."""
     destination: builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
     nodes.
@@ -1087,8 +1087,8 @@ class SendMessageRequest(google.protobuf.message.Message):
     request_id: builtins.str
     """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
     destination returns the original response and does not publish the message again. The node keeps the last 4,096
-    request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
-    returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+    request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+    lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
     """
     min_replicas: builtins.int
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
@@ -1100,7 +1100,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     topic: builtins.str
     """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
     and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-    Requires a cluster, and cannot be combined with `destination`.
+    Not supported in the course mode. Cannot be combined with `destination`.
     """
     best_effort: builtins.bool
     """Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
@@ -1154,7 +1154,7 @@ class SendMessageResponse(google.protobuf.message.Message):
     resume_token: builtins.str
     """An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages."""
     epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
     def __init__(
         self,
         *,
@@ -1186,7 +1186,9 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
     MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
     topic: builtins.str
-    """Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster."""
+    """Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Not supported in the course
+    mode.
+    """
     request_id: builtins.str
     """Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
     payloads and topic returns the original response and publishes nothing. A batch counts as one of the 4,096 request
@@ -1204,8 +1206,8 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
 
     @property
     def data(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
-        """The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be
-        combined with `texts`.
+        """The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Not supported in the course mode.
+        Cannot be combined with `texts`.
         """
 
     @property
@@ -1249,7 +1251,7 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
     resume_token: builtins.str
     """An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages."""
     epoch: builtins.str
-    """The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster."""
+    """The epoch in which the rumors were published (see `NodeMessage.epoch`). Not set in the course mode."""
     def __init__(
         self,
         *,
@@ -1287,7 +1289,7 @@ class MessageFilter(google.protobuf.message.Message):
     """
     topic: builtins.str
     """Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-    topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+    topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
     """
     def __init__(
         self,
@@ -2962,7 +2964,7 @@ class GetVersionVectorResponse(google.protobuf.message.Message):
     VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
-        """The version vector, with one entry per origin or, in a cluster, one entry per origin and epoch."""
+        """The version vector, with one entry per origin and epoch."""
 
     def __init__(
         self,
@@ -3155,7 +3157,7 @@ class TraceEvent(google.protobuf.message.Message):
     search_end_reason: global___SearchEndReason.ValueType
     """The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED."""
     epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. For
     EVENT_KIND_MEMBER, this is the member's epoch.
     """
     best_effort: builtins.bool

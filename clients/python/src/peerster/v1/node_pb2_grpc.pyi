@@ -95,7 +95,7 @@ class NodeServiceStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
       set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
       `best_effort` is set without a valid `destination` or with `request_id`.
-    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
       `best_effort` is set, but the node runs in simple mode.
     - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
       or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -133,7 +133,7 @@ class NodeServiceStub:
     - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
     - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
       long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
       error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
     - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -167,7 +167,7 @@ class NodeServiceStub:
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
       token belongs to a different log. Metadata: `oldestOffset`.
     - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
     """
 
     WatchRumors: grpc.UnaryStreamMultiCallable[
@@ -195,7 +195,7 @@ class NodeServiceStub:
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
     - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
       backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
     """
 
     AddPeer: grpc.UnaryUnaryMultiCallable[
@@ -561,7 +561,7 @@ class NodeServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
       set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
       `best_effort` is set without a valid `destination` or with `request_id`.
-    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
       `best_effort` is set, but the node runs in simple mode.
     - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
       or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -599,7 +599,7 @@ class NodeServiceAsyncStub:
     - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
     - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
       long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
       error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
     - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -633,7 +633,7 @@ class NodeServiceAsyncStub:
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
       token belongs to a different log. Metadata: `oldestOffset`.
     - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
     """
 
     WatchRumors: grpc.aio.UnaryStreamMultiCallable[
@@ -661,7 +661,7 @@ class NodeServiceAsyncStub:
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
     - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
       backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
     """
 
     AddPeer: grpc.aio.UnaryUnaryMultiCallable[
@@ -1031,7 +1031,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
           set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
           `best_effort` is set without a valid `destination` or with `request_id`.
-        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
           `best_effort` is set, but the node runs in simple mode.
         - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
           or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -1071,7 +1071,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
         - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
           long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
         - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
           error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
         - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -1107,7 +1107,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
           token belongs to a different log. Metadata: `oldestOffset`.
         - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
         """
 
     @abc.abstractmethod
@@ -1137,7 +1137,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
         - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
           backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
         """
 
     @abc.abstractmethod

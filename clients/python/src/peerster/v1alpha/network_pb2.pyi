@@ -1182,8 +1182,8 @@ class NewNode(google.protobuf.message.Message):
     NEIGHBORS_FIELD_NUMBER: builtins.int
     PROGRAM_FIELD_NUMBER: builtins.int
     name: builtins.str
-    """Optional. The name of the node, up to 255 bytes. The name must differ from those of all current and removed nodes.
-    If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
+    """Optional. The name of the node, up to 238 bytes (255 in the course mode). The name must differ from those of all
+    current and removed nodes. If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
     """
     strategy: builtins.str
     """Optional. The node's dissemination strategy: `tree`, `mongering` or `simple`. If empty, the node uses the network's
@@ -3094,7 +3094,7 @@ class BestEffortSend(google.protobuf.message.Message):
     text: builtins.str
     """The payload of a text message."""
     data: builtins.bytes
-    """The payload of a binary message. Requires a cluster."""
+    """The payload of a binary message. Not supported in the course mode."""
     def __init__(
         self,
         *,
@@ -3874,7 +3874,7 @@ class AcceptedEvent(google.protobuf.message.Message):
     sender: builtins.str
     """The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself."""
     epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
     def __init__(
         self,
         *,
@@ -4029,7 +4029,7 @@ class RumorAtNode(google.protobuf.message.Message):
     node: builtins.str
     """Required. The name of the node that is expected to receive the rumor."""
     epoch: builtins.str
-    """Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch."""
+    """Optional. The epoch of the rumor. The default is the origin's latest epoch."""
     def __init__(
         self,
         *,
@@ -4255,7 +4255,7 @@ class MissingRumors(google.protobuf.message.Message):
     replica_count: builtins.int
     """The total number of running nodes that have the first missing rumor."""
     epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
     @property
     def replicas(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """The names of up to 10 running nodes that have the first missing rumor."""
@@ -4360,7 +4360,7 @@ class NetworkRumor(google.protobuf.message.Message):
     replica_count: builtins.int
     """The number of running nodes that have the rumor."""
     epoch: builtins.str
-    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
     @property
     def publish_time(self) -> google.protobuf.duration_pb2.Duration:
         """The network time at which the rumor was published. Unset if the publication was not observed."""
@@ -4460,7 +4460,7 @@ class GetRumorRequest(google.protobuf.message.Message):
     page_token: builtins.str
     """Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned."""
     epoch: builtins.str
-    """Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch."""
+    """Optional. The epoch of the rumor. The default is the origin's latest epoch."""
     def __init__(
         self,
         *,

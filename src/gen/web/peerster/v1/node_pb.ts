@@ -192,8 +192,8 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
   /**
    * The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
    *
-   * In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-   * Outside a cluster, the field is not set.
+   * A node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+   * In the course mode, the field is not set.
    *
    * @generated from field: optional string epoch = 11;
    */
@@ -237,7 +237,7 @@ export type VersionVectorEntry = Message<"peerster.v1.VersionVectorEntry"> & {
   lastId: number;
 
   /**
-   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
    * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
    * entry refers to the origin's latest known epoch.
    *
@@ -694,7 +694,7 @@ export type ReplicationStall = Message<"peerster.v1.ReplicationStall"> & {
   origin: string;
 
   /**
-   * The epoch in which the rumors were published. Set only in a cluster.
+   * The epoch in which the rumors were published. Not set in the course mode.
    *
    * @generated from field: optional string epoch = 2;
    */
@@ -809,7 +809,7 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
   text: string;
 
   /**
-   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster.
+   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode.
    *
    * @generated from field: optional bytes data = 6;
    */
@@ -826,8 +826,8 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
   /**
    * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
    * destination returns the original response and does not publish the message again. The node keeps the last 4,096
-   * request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
-   * returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
+   * request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
+   * lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
    *
    * @generated from field: string request_id = 3;
    */
@@ -857,7 +857,7 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
   /**
    * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
    * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-   * Requires a cluster, and cannot be combined with `destination`.
+   * Not supported in the course mode. Cannot be combined with `destination`.
    *
    * @generated from field: string topic = 7;
    */
@@ -912,7 +912,7 @@ export type SendMessageResponse = Message<"peerster.v1.SendMessageResponse"> & {
   resumeToken: string;
 
   /**
-   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -944,15 +944,16 @@ export type BatchSendMessagesRequest = Message<"peerster.v1.BatchSendMessagesReq
   texts: string[];
 
   /**
-   * The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be
-   * combined with `texts`.
+   * The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Not supported in the course mode.
+   * Cannot be combined with `texts`.
    *
    * @generated from field: repeated bytes data = 5;
    */
   data: Uint8Array[];
 
   /**
-   * Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster.
+   * Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Not supported in the course
+   * mode.
    *
    * @generated from field: string topic = 6;
    */
@@ -1026,7 +1027,7 @@ export type BatchSendMessagesResponse = Message<"peerster.v1.BatchSendMessagesRe
   resumeToken: string;
 
   /**
-   * The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster.
+   * The epoch in which the rumors were published (see `NodeMessage.epoch`). Not set in the course mode.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -1071,7 +1072,7 @@ export type MessageFilter = Message<"peerster.v1.MessageFilter"> & {
 
   /**
    * Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
-   * topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+   * topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
    *
    * @generated from field: string topic = 4;
    */
@@ -3005,7 +3006,7 @@ export const GetVersionVectorRequestSchema: GenMessage<GetVersionVectorRequest> 
  */
 export type GetVersionVectorResponse = Message<"peerster.v1.GetVersionVectorResponse"> & {
   /**
-   * The version vector, with one entry per origin or, in a cluster, one entry per origin and epoch.
+   * The version vector, with one entry per origin and epoch.
    *
    * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 1;
    */
@@ -3308,7 +3309,7 @@ export type TraceEvent = Message<"peerster.v1.TraceEvent"> & {
   searchEndReason: SearchEndReason;
 
   /**
-   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. For
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. For
    * EVENT_KIND_MEMBER, this is the member's epoch.
    *
    * @generated from field: optional string epoch = 40;
@@ -3990,7 +3991,7 @@ export const NodeService: GenService<{
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
    *   set, a private message has `topic`, `min_replicas` is greater than 1 for a private or simple message, or
    *   `best_effort` is set without a valid `destination` or with `request_id`.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster, or
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode, or
    *   `best_effort` is set, but the node runs in simple mode.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
@@ -4031,7 +4032,7 @@ export const NodeService: GenService<{
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
    *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
-   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is in the course mode.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
@@ -4068,7 +4069,7 @@ export const NodeService: GenService<{
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): Retention may have deleted a matching message after the page token, or the
    *   token belongs to a different log. Metadata: `oldestOffset`.
    * - UNAVAILABLE (DISK_FULL): The call would wait in real time for a message, but the node's disk is full.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
    *
    * @generated from rpc peerster.v1.NodeService.ListMessages
    */
@@ -4099,7 +4100,7 @@ export const NodeService: GenService<{
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    * - UNAVAILABLE (DISK_FULL): The watch has delivered every saved message, and the node's disk is full. Resume with
    *   backoff. The server closes the connection gracefully, so that a load balancer can choose another member.
-   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
    *
    * @generated from rpc peerster.v1.NodeService.WatchRumors
    */

@@ -918,8 +918,8 @@ export const ExternalProgramSchema: GenMessage<ExternalProgram> = /*@__PURE__*/
  */
 export type NewNode = Message<"peerster.v1alpha.NewNode"> & {
   /**
-   * Optional. The name of the node, up to 255 bytes. The name must differ from those of all current and removed nodes.
-   * If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
+   * Optional. The name of the node, up to 238 bytes (255 in the course mode). The name must differ from those of all
+   * current and removed nodes. If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
    *
    * @generated from field: string name = 1;
    */
@@ -3112,7 +3112,7 @@ export type BestEffortSend = Message<"peerster.v1alpha.BestEffortSend"> & {
     case: "text";
   } | {
     /**
-     * The payload of a binary message. Requires a cluster.
+     * The payload of a binary message. Not supported in the course mode.
      *
      * @generated from field: bytes data = 3;
      */
@@ -4094,7 +4094,7 @@ export type AcceptedEvent = Message<"peerster.v1alpha.AcceptedEvent"> & {
   sender: string;
 
   /**
-   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -4297,7 +4297,7 @@ export type RumorAtNode = Message<"peerster.v1alpha.RumorAtNode"> & {
   node: string;
 
   /**
-   * Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch.
+   * Optional. The epoch of the rumor. The default is the origin's latest epoch.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -4602,7 +4602,7 @@ export type MissingRumors = Message<"peerster.v1alpha.MissingRumors"> & {
   obstacles: Obstacle[];
 
   /**
-   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -4738,7 +4738,7 @@ export type NetworkRumor = Message<"peerster.v1alpha.NetworkRumor"> & {
   replicaCount: number;
 
   /**
-   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+   * The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -4857,7 +4857,7 @@ export type GetRumorRequest = Message<"peerster.v1alpha.GetRumorRequest"> & {
   pageToken: string;
 
   /**
-   * Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch.
+   * Optional. The epoch of the rumor. The default is the origin's latest epoch.
    *
    * @generated from field: optional string epoch = 10;
    */
