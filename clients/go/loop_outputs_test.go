@@ -19,7 +19,7 @@ func readTrace(t *testing.T, network *peerster.Network) string {
 
 func TestInvalidBestEffortSendFailsInHandler(t *testing.T) {
 	t.Parallel()
-	ctx, _, loop := createLoop(t)
+	ctx, loop := testContext(t), newLoop(t, createNetwork(t, peerster.WithTopology("line", 3), peerster.WithCourse()))
 	startWith(t, loop, func(app *peerster.Application) {
 		send := func(payload string, options ...peerster.SendOption) error {
 			_, err := app.Node().Send(ctx, payload, append(options, peerster.WithDestination("n2"), peerster.WithBestEffort())...)

@@ -41,8 +41,7 @@ func TestWalkthrough(t *testing.T) {
 	must(n1.Send(ctx, "while down"))(t)
 	check(t, n4.Restart(ctx))
 	expectEqual(t, must(watch.Next())(t).Kind, peerster.MessageReset)
-	expectEqual(t, must(watch.Next())(t).GetText(), "hello") // Outside a cluster, a reset repeats earlier messages.
-	expectEqual(t, must(watch.Next())(t).GetText(), "while down")
+	expectEqual(t, must(watch.Next())(t).GetText(), "while down") // The watch does not repeat "hello".
 	watch.Close()
 	if _, err := watch.Next(); !errors.Is(err, context.Canceled) {
 		t.Fatalf("Next after Close returned %v, want context.Canceled", err)

@@ -52,7 +52,7 @@ def test_invalid_send_fails_in_the_handler(create_network: StartNetwork) -> None
         invalid: list[tuple[str | bytes, dict[str, str]]] = [
             ("", {}),
             ("é" * 4_097, {}),
-            (b"outside a cluster", {}),
+            (b"bytes in the course mode", {}),
             ("a", {"topic": "t"}),
             ("a", {"request_id": "r"}),
         ]
@@ -60,7 +60,7 @@ def test_invalid_send_fails_in_the_handler(create_network: StartNetwork) -> None
             with pytest.raises(PeersterError):
                 send(app, text, **options)
 
-    with create_network(None, nodes=2) as network, EventLoop(network) as loop:
+    with create_network(None, nodes=2, course=True) as network, EventLoop(network) as loop:
         loop.start(application, "n1")
 
 

@@ -39,10 +39,10 @@ def test_restart_with_keep_memory_preserves_rumors(create_network: StartNetwork)
     network["n3"].await_rumors({"n1": 1})
 
 
-def test_default_strategy_is_tree(create_network: StartNetwork) -> None:
+def test_default_strategy_depends_on_the_mode(create_network: StartNetwork) -> None:
     assert create_network("ring").info().strategy == "tree"
-    network = create_network("ring", strategy="mongering", settings={"coin": 0.3})
-    assert network.info().strategy == "mongering"
+    network = create_network("ring", course=True, settings={"coin": 0.3})
+    assert (network.info().course, network.info().strategy) == (True, "mongering")
     assert network.add_node("plain", strategy="simple").info().strategy == "simple"
 
 
