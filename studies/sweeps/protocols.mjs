@@ -67,11 +67,14 @@ function runLargeHyparview() {
 }
 
 /**
- * Runs a file from examples/networks with `--set` overrides and returns the reports. An override that starts with a
- * dot, for example `.k=2`, sets a strategy parameter.
+ * Runs a file from examples/networks in the course mode with `--set` overrides and returns the reports. An override
+ * that starts with a dot, for example `.k=2`, sets a strategy parameter.
  */
 function runNetwork(file, runs, ...changes) {
-  const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
+  const options = ['course=true', ...changes].flatMap((change) => [
+    '--set',
+    change.replace(/^\./, 'strategy.parameters.'),
+  ]);
   const argv = ['network', 'run', `examples/networks/${file}`, '--runs', String(runs), '--json', ...options];
   console.log(file, ...changes);
   const { status, stdout } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], {
@@ -149,7 +152,7 @@ ${[pullSection, hyparviewSection, pushSumSection, samplingSection].map((section)
 values over time:
 
 \`\`\`sh
-peerster network run examples/networks/peer-sampling.yaml --set strategy.parameters.swapper=0 --custom-metrics in-degrees.csv
+peerster network run examples/networks/peer-sampling.yaml --set course=true --set strategy.parameters.swapper=0 --custom-metrics in-degrees.csv
 \`\`\`
 `;
 }
@@ -176,7 +179,7 @@ subtract 40 ms (one request and its reply) from the mean delay, divide by the cy
 This command reproduces the second row:
 
 \`\`\`sh
-peerster network run examples/networks/pull.yaml --runs 30 --set strategy.parameters.k=2 --set warmUp=14s --set 'assert=[]'
+peerster network run examples/networks/pull.yaml --runs 30 --set course=true --set strategy.parameters.k=2 --set warmUp=14s --set 'assert=[]'
 \`\`\`
 
 Traffic does not depend on the cycle length (the time between pulls).

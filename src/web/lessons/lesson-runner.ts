@@ -3,6 +3,7 @@
 
 import { signal } from '@preact/signals';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { originOf } from '../../text/origin.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { NetworkSession, RumorTextComparison } from '../network/session.js';
 
@@ -195,7 +196,7 @@ export class LessonRunner {
     const lists = await Promise.all(nodes.names.map((node) => api.node({ network, node }).listMessages({})));
     this.alteredRumors = rumors.newest.flatMap((rumor) => {
       const texts = lists.map(
-        ({ messages }) => messages.find(({ origin, id }) => origin === rumor.origin && id === rumor.id)?.text,
+        ({ messages }) => messages.find((each) => originOf(each) === rumor.origin && each.id === rumor.id)?.text,
       );
       const isOriginal = new Map(
         texts.flatMap((text, node) =>

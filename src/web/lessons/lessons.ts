@@ -17,7 +17,7 @@ export const INTRO_LESSON: Lesson = {
   networkFile: () => `
 nodes: 24
 topology: regular:3
-strategy: mongering
+course: true
 links: { delay: 80-120 ms }
 warmUp: 0
 `,
@@ -61,7 +61,7 @@ const randomSpreadLesson: Lesson = {
   networkFile: () => `
 nodes: 20
 topology: regular:4
-strategy: mongering
+course: true
 links: { delay: 80-120 ms }
 settings: { antiEntropy: 0 }
 warmUp: 0
@@ -111,7 +111,7 @@ topology:
   - [east1, east3]
   - [west4, east4]
   - [west5, east5]
-strategy: mongering
+course: true
 links: { delay: 80-120 ms }
 warmUp: 0
 timeline:
@@ -152,7 +152,7 @@ const recoveryLesson: Lesson = {
   networkFile: () => `
 nodes: [ann, bob, cem, dana, eli, fay, gus, hana]
 topology: regular:3
-strategy: mongering
+course: true
 links: { delay: 80-120 ms }
 warmUp: 0
 workload: { from: ann, once: 500 ms, text: remember me }
@@ -220,7 +220,7 @@ function trafficFile(antiEntropy: number): string {
   return `
 nodes: 20
 topology: regular:4
-strategy: mongering
+course: true
 links: { delay: 60-100 ms }
 settings: { antiEntropy: ${antiEntropy} }
 warmUp: 0
@@ -244,7 +244,7 @@ const lyingNodeLesson: Lesson = {
   networkFile: (seed) => `
 nodes: [${NAMES.join(', ')}]
 topology: ring
-strategy: mongering
+course: true
 links:
   - { delay: 80-120 ms }
   - { corruption: 100%, on: { outOf: [${lyingNodeFor(seed)}] } }
