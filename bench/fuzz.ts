@@ -93,6 +93,8 @@ async function open(
     name,
     peers,
     messages,
+    // The fuzzer generates the packets of the course mode.
+    course: true,
     gossipAddress: `127.0.0.1:${port}`,
   };
   return { node, file: await node.call<string>('open', options) };

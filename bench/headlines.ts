@@ -20,7 +20,7 @@ export const HEADLINES: readonly Headline[] = [
     text: `Ten nodes in one process form a random 4-regular graph over loopback and publish 100-byte messages one at a time.
 The baseline forwards UDP datagrams along a precomputed tree. The js-libp2p implementation of gossipsub does more work
 than Peerster, because it encrypts its traffic and runs over TCP. The tree results apply after the trees have formed, so
-a node's first message takes longer. \`peerster node\` uses mongering by default, and members of a cluster use trees.`,
+a node's first message takes longer. Nodes use trees by default, and mongering in the course mode.`,
     charts: [
       {
         name: 'latency',

@@ -26,11 +26,12 @@ export async function openPeersterNetwork(options: BenchNetworkOptions): Promise
     onArrival(listener) {
       for (const node of nodes) {
         const log = node.query((core) => core.log);
+        const origin = node.query((core) => core.origin);
         let position = log.end;
         node.onChange(() => {
           for (; position < log.end; position++) {
             const entry = readEntry(log, position);
-            if (entry !== undefined && entry.origin !== node.info.name) listener(textOf(entry));
+            if (entry !== undefined && entry.origin !== origin) listener(textOf(entry));
           }
         });
       }

@@ -1,6 +1,8 @@
 // Creates an on-disk log, without a node, for the `log` benchmark.
 
+import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
 import { createContent } from '../../src/core/protocol/content.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
@@ -10,14 +12,16 @@ import { handleRequests } from '../harness/handle-requests.js';
 const CONTENT = createContent('x'.repeat(150));
 /** Number of origins in a generated log. */
 const ORIGINS = 1_000;
+const EPOCH = '0123456789abcdef';
 
 handleRequests({ fill });
 
-/** Creates a log that contains `messages` messages. */
+/** Creates a log of the default mode that contains `messages` messages. */
 async function fill({ messages, directory }: { readonly messages: number; readonly directory: string }): Promise<void> {
   const store = openLog(directory);
+  store.setMetadata('cluster', PLAIN_CLUSTER);
   for (let at = 0; at < messages; at++) {
-    store.append(message(`node ${at % ORIGINS}`, Math.floor(at / ORIGINS) + 1));
+    store.append(message(joinOrigin(`node ${at % ORIGINS}`, EPOCH), Math.floor(at / ORIGINS) + 1));
     if (at % 10_000 !== 9_999) continue;
     store.flush();
     await waitUntilDurable(store);

@@ -27,13 +27,14 @@ export function publish(origins: readonly UdpNode[], from: number, to: number): 
 export async function countLogErrors(node: UdpNode, origins: readonly UdpNode[], count: number): Promise<number> {
   const log = node.query((core) => core.log);
   const remaining = new Set(Array.from({ length: count }, (_, messageIndex) => messageIndex));
+  const publishers = origins.map((each) => each.query((core) => core.origin));
   let wrong = 0;
   for (let position = log.oldest; position < log.end; position++) {
     while (log.read(position) === undefined) await new Promise<void>((resolve) => log.whenReadable(position, resolve));
     const entry = readEntry(log, position);
     if (entry === undefined) continue;
     const { origin, id } = entry;
-    const index = origins.findIndex(({ info }) => info.name === origin);
+    const index = publishers.indexOf(origin);
     const messageIndex = (id - 1) * origins.length + index;
     if (index < 0 || textOf(entry) !== createPayload(messageIndex) || !remaining.delete(messageIndex)) wrong++;
   }

@@ -17,9 +17,9 @@ export interface BenchNetworkOptions {
   readonly nodes: number;
   /** A topology in the syntax of `peerster network up`, for example `ring` or `regular:4`. */
   readonly topology: string;
-  /** 1 enables the protocol extensions, and 0 disables them. */
+  /** 1 enables the protocol extensions, and 0 disables them, which implies the course mode. */
   readonly extensions: number;
-  /** The dissemination strategy. Defaults to `mongering`. */
+  /** The dissemination strategy. Defaults to `tree`. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
   readonly seed: number;
   /** Whether each node stores its log on disk. */
@@ -32,7 +32,7 @@ const HOST = '127.0.0.1';
 
 /** Starts and links the nodes, and waits until all of them are ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
-  const { nodes, extensions, strategy = 'mongering', seed, data = false } = options;
+  const { nodes, extensions, strategy = 'tree', seed, data = false } = options;
   const links = linksOf(options);
   // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
