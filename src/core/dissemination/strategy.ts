@@ -8,6 +8,7 @@ import type { Random } from '../protocol/random.js';
 
 /** A rumor as a custom strategy sees it. A route rumor has empty `text` and no `data`. Do not modify `data`. */
 export interface StrategyRumor extends PublicContent {
+  /** Opaque identifier of the publishing node and its run. Compare it with `node.origin`, not with a node name. */
   readonly origin: string;
   /** Sequence number within the origin, starting at 1. */
   readonly id: number;
@@ -50,7 +51,7 @@ export type StrategyFactory<Parameters = StrategyParameters> = (node: StrategyCo
 /** The API through which a custom strategy observes and controls its node. */
 export interface StrategyContext<Parameters = StrategyParameters> {
   readonly name: string;
-  /** The `origin` of the rumors that this node publishes. It equals `name` unless the node is in a cluster. */
+  /** The `origin` of the rumors that this node publishes. It equals `name` only in the course mode. */
   readonly origin: string;
   /** This node's address. Send it in a strategy message so that other nodes can `connect` to this node. */
   readonly address: string;

@@ -59,7 +59,8 @@ end: 15 s
   const network = await openScenario({ ...scenario, strategy }, { seed: 1, observers: [observer] });
   const { report } = await network.run();
   const given = report.customMetrics['given']?.values.reduce((sum, each) => sum + each, 0);
-  const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
+  const origin = network.recorder.deliveryTable.published[0]?.origin ?? '';
+  const logs = network.engine.names.map((_, node) => network.engine.nextId(node, origin) - 1);
   const { missing } = findMissingRumors(network, Number.POSITIVE_INFINITY);
   const finder = new DeliveryObstacleFinder(network, () => []);
   const obstacles = missing.map((each) => finder.find(each));

@@ -70,6 +70,7 @@ describe('custom strategies', () => {
   }, async () => {
     const { result } = await run(FLOOD, {
       engine: 'local',
+      course: true,
       settings: { antiEntropy: 200 },
       end: { kind: 'at', ms: 1_000 },
     });
