@@ -25,7 +25,7 @@ const INTRODUCTION = `
      rumor                     n1 n2 n3 n4 n5      Rows are messages; columns are nodes.
      n2:1 hello, anyone?       ●  ◆  ●  ·  ·       ◆ origin  ● delivered  · not yet delivered
 
-  A node that receives a new message forwards it to a random neighbor. The demo then
+  A node that receives a new message forwards it to its other neighbor. The demo then
   partitions the ring, so messages reach only one half. When the partition heals, neighbors
   exchange the messages they missed. There is no coordinator, and no message is lost.
 `;
