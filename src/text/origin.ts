@@ -19,9 +19,37 @@ export function originOf({
   return joinOrigin(origin, epoch);
 }
 
-/** Formats an origin for diagnostics, as `name` or `name@epoch`. */
-export function formatOrigin(origin: string): string {
-  return hasEpoch(origin) ? `${nodeNameOf(origin)}@${epochOf(origin)}` : origin;
+/** Number of an epoch's digits in a label. Two epochs have the same label with a probability of 1 in 16 million. */
+const LABEL_EPOCH_DIGITS = 6;
+
+/** Formats origins for people. The epoch appears only if it is needed to distinguish the runs of a node. */
+export class OriginFormatter {
+  /** The only known origin of each name, or null if the name has several. */
+  private readonly byName = new Map<string, string | null>();
+
+  /** @param origins The origins that the reader could confuse, for example those in one table or one network. */
+  constructor(origins: Iterable<string> = []) {
+    for (const origin of origins) this.add(origin);
+  }
+
+  add(origin: string): void {
+    if (hasEpoch(origin)) this.byName.set(nodeNameOf(origin), this.isAmbiguous(origin) ? null : origin);
+  }
+
+  /** Returns `name@epoch` if another epoch of the name has been added, and otherwise the name. */
+  format(origin: string): string {
+    return this.isAmbiguous(origin) ? `${nodeNameOf(origin)}@${epochOf(origin)}` : nodeNameOf(origin);
+  }
+
+  /** Formats a message's ID for a narrow space, as `n1:3` or `n1@8d9c54:3`. `name` can be a shortened node name. */
+  label(origin: string, id: number, name = nodeNameOf(origin)): string {
+    return `${name}${this.isAmbiguous(origin) ? `@${epochOf(origin).slice(0, LABEL_EPOCH_DIGITS)}` : ''}:${id}`;
+  }
+
+  private isAmbiguous(origin: string): boolean {
+    const known = this.byName.get(nodeNameOf(origin));
+    return hasEpoch(origin) && known !== undefined && known !== origin;
+  }
 }
 
 /** Throws INVALID_REQUEST unless the epoch in a request is valid or empty. */

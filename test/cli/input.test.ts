@@ -30,16 +30,6 @@ const RUMOR = '120c0a014110011a0548656c6c6f\n';
 const PAIR = 'nodes: [n1, n2]\ntopology: [[n1, n2]]\n';
 
 describe('reading from standard input', () => {
-  test('send and messages show the epoch of an origin in a cluster', async () => {
-    const to = ['--network', 'epochs'];
-    await run(['network', 'create', '-', ...to], Buffer.from(`${PAIR}cluster: prod\n`));
-    const { stdout } = await run(['send', '-', ...to], Buffer.from('one'));
-    expect(stdout).toMatch(/^published as rumor 1 from n1@[0-9a-f]{16}\n$/);
-    const origin = stdout.trim().split(' ').at(-1);
-    expect((await run(['send', '--lines', '-', ...to], Buffer.from('two'))).stdout).toContain(`from ${origin},`);
-    expect((await run(['messages', ...to])).stdout).toContain(`${origin}  2`);
-  });
-
   test('send --file publishes standard input unchanged, and messages prints it safely or without loss', async () => {
     const to = ['--network', 'topics'];
     const payload = Buffer.from([0xff, 0xfe, 0, 0x1b, 0x0a]);

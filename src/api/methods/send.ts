@@ -39,7 +39,7 @@ import { withBackpressure } from '../../node/control/backpressure.js';
 import { awaitChange, shareTimeout, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { loadEntry } from '../../node/log-reader.js';
-import { formatOrigin, splitOrigin } from '../../text/origin.js';
+import { splitOrigin } from '../../text/origin.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
 import { IdempotencyCache } from '../server/idempotency-cache.js';
@@ -315,7 +315,7 @@ function checkRemainingIds(node: Node, messages: readonly Content[]): void {
   if (count === 1) return;
   const remaining = Math.max(0, LIMITS.maxRumorId + 1 - node.nextId(node.origin));
   if (count <= remaining) return;
-  const message = `origin "${formatOrigin(node.origin)}" would run out of rumor IDs; restart the node with a different name`;
+  const message = `origin "${node.name}" would run out of rumor IDs; restart the node with a different name`;
   throw withIndex(limitError('IDS_EXHAUSTED', 'maxRumorId', message), messages, remaining);
 }
 

@@ -420,7 +420,7 @@ async function waitForDelivery(
         board.rows.filter((row) => isExpected(row) && row.receivedAt[node] === undefined).map((row) => ({ node, row })),
       );
   if (await waitUntil(() => missing().length === 0, demo.flags.timeout * 1_000, demo.signal)) return;
-  const all = missing().map(({ node, row }) => `${board.names[node]} is missing ${row.origin}:${row.id}`);
+  const all = missing().map(({ node, row }) => `${board.names[node]} is missing ${row.label}`);
   throw new NotConvergedError(
     `timed out after ${demo.flags.timeout} s waiting for messages to reach all nodes: ${formatNames(all)}`,
   );

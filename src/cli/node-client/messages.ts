@@ -20,6 +20,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { escapeName } from '../../text/escape-name.js';
+import { OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import {
@@ -31,7 +32,7 @@ import {
   readArgument,
   UsageError,
 } from '../io.js';
-import { formatAge, formatJsonMessage, formatPublisher, formatTimeOfDay, printList } from '../output/format-values.js';
+import { formatAge, formatJsonMessage, formatTimeOfDay, printList } from '../output/format-values.js';
 import {
   JSON_OPTION,
   type NodeClientFlags,
@@ -65,16 +66,18 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
   const filter = readFilter(flags);
   await withNodeConnection(flags, async (node) => {
     const all: NodeMessage[] = [];
+    const origins = new OriginFormatter();
     let emptyHint = formatEmptyHint(flags);
     for await (const message of node.messages(filter)) {
+      origins.add(originOf(message));
       if (flags.json) io.out(formatMessageJson(message));
       else if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED) {
-        io.out(formatMessage(message));
+        io.out(formatMessage(message, origins));
         emptyHint = 'no messages remain';
       } else all.push(message);
     }
     const hasTopics = all.some(({ topic }) => topic !== '');
-    const rows = all.map((message) => messageCells(message, filter, hasTopics));
+    const rows = all.map((message) => messageCells(message, filter, hasTopics, origins));
     // Private messages have a destination instead of an ID.
     const headings = [
       'OFFSET',
@@ -124,13 +127,18 @@ function readFilter({ origin = '', conversation = '', kind, topic }: FilterFlags
   };
 }
 
-function messageCells(message: NodeMessage, { kind }: MessageFilter, hasTopics: boolean): string[] {
+function messageCells(
+  message: NodeMessage,
+  { kind }: MessageFilter,
+  hasTopics: boolean,
+  origins: OriginFormatter,
+): string[] {
   const from = message.receivedFrom === '' ? '-' : message.receivedFrom;
   const fourth = kind === MessageKind.MESSAGE_KIND_PRIVATE ? message.destination : String(message.id || '-');
   return [
     String(message.offset),
     formatTimeOfDay(message.acceptTime),
-    formatPublisher(message),
+    origins.format(originOf(message)),
     fourth,
     from,
     ...(hasTopics ? [message.topic || '-'] : []),
@@ -153,7 +161,7 @@ export function formatMessageJson(message: NodeMessage): string {
 }
 
 /** Formats a message as one line of text. */
-function formatMessage(message: NodeMessage): string {
+function formatMessage(message: NodeMessage, origins: OriginFormatter): string {
   const { id, destination, node, topic } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
@@ -162,7 +170,7 @@ function formatMessage(message: NodeMessage): string {
   if (message.kind === MessageKind.MESSAGE_KIND_TRUNCATED)
     return `${where}[truncated: retention has deleted older messages]\n`;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${escapeUnprintable(`${formatTimeOfDay(message.acceptTime)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
+  return `${escapeUnprintable(`${formatTimeOfDay(message.acceptTime)}  ${where}${escapeName(origins.format(originOf(message)))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
 }
 
 interface SendFlags extends NodeClientFlags {
@@ -288,7 +296,7 @@ async function sendMessage(payload: string | Uint8Array, flags: SendFlags, io: I
     );
   else
     io.out(
-      `published as ${response.id === 0 ? 'a simple message' : `rumor ${response.id}`} from ${escapeName(formatPublisher(response))}\n`,
+      `published as ${response.id === 0 ? 'a simple message' : `rumor ${response.id}`} from ${escapeName(response.origin)}\n`,
     );
 }
 
@@ -349,7 +357,11 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       filter,
       ...options,
     });
-    for await (const message of messages) io.out(flags.json ? formatMessageJson(message) : formatMessage(message));
+    const origins = new OriginFormatter();
+    for await (const message of messages) {
+      origins.add(originOf(message));
+      io.out(flags.json ? formatMessageJson(message) : formatMessage(message, origins));
+    }
   });
 }
 

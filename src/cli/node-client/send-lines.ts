@@ -11,7 +11,7 @@ import { detectEncoding } from '../../testbed/scenario/decode-text.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
 import { ErrorWithHint, type Io, openStandardInput } from '../io.js';
-import { formatJsonMessage, formatPublisher } from '../output/format-values.js';
+import { formatJsonMessage } from '../output/format-values.js';
 import { type NodeClientFlags, withNodeConnection } from './node-client-parser.js';
 import { toWaitOptions, withSendProgress } from './send-progress.js';
 
@@ -84,7 +84,7 @@ export async function sendLines(
     throw new ErrorWithHint(message, `Published ${formatCount(published, 'line')}. ${rest}`);
   }
   if (flags.json) return;
-  const origin = last === undefined ? '' : ` from ${escapeName(formatPublisher(last))}`;
+  const origin = last === undefined ? '' : ` from ${escapeName(last.origin)}`;
   io.out(`published ${formatCount(published, 'line')}${origin}${last?.lastId ? `, up to rumor ${last.lastId}` : ''}\n`);
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
-import { formatOrigin } from '../../text/origin.js';
+import { OriginFormatter, originOf } from '../../text/origin.js';
 import { commanderCommand } from '../commander-command.js';
 import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
@@ -92,10 +92,11 @@ function formatJson({ info, versionVector, ...counts }: NodeStatus): string {
 }
 
 function formatText(status: NodeStatus): string {
+  const origins = new OriginFormatter([...status.versionVector, ...status.info.stalls].map(originOf));
   const sections = [
     formatSummary(status),
-    formatStalls(status.info),
-    formatVersionVector(status.versionVector),
+    formatStalls(status.info, origins),
+    formatVersionVector(status.versionVector, origins),
     formatTraffic(status.info),
     formatDrops(status.info),
   ];
@@ -161,20 +162,22 @@ function formatPeers({ peerCount, peersByReachability: counts }: NodeStatus): st
   return peerCount === 0 ? '0' : `${formatNumber(peerCount)} (${parts.join(', ')})`;
 }
 
-function formatVersionVector(entries: readonly VersionVectorEntry[]): string {
-  // In a cluster, an origin has one entry per epoch. The latest epoch comes last and replaces the others here.
-  const lastIds = new Map(entries.map(({ origin, lastId }) => [origin, String(lastId)]));
-  const rows = [...lastIds].slice(0, MAX_SHOWN_ORIGINS);
-  const omitted = lastIds.size - rows.length;
+function formatVersionVector(entries: readonly VersionVectorEntry[], origins: OriginFormatter): string {
+  // A name has one entry per epoch. The latest epoch comes last and replaces the others here.
+  const latest = new Map(entries.map((entry) => [entry.origin, entry]));
+  const rows = [...latest.values()]
+    .slice(0, MAX_SHOWN_ORIGINS)
+    .map((entry) => [origins.format(originOf(entry)), String(entry.lastId)]);
+  const omitted = latest.size - rows.length;
   const note = omitted > 0 ? `... and ${formatNumber(omitted)} more; use --json to list all origins\n` : '';
   return formatSection(['ORIGIN', 'LAST ID'], rows) + note;
 }
 
 /** Formats the stalled origins as a table, followed by an explanation of each cause. */
-function formatStalls({ stalls }: NodeInfo): string {
+function formatStalls({ stalls }: NodeInfo, origins: OriginFormatter): string {
   const shown = stalls.slice(0, MAX_SHOWN_ORIGINS);
   const rows = shown.map(({ origin, epoch = '', peer, lastId, peerLastId, duration, cause }) => [
-    formatOrigin(joinOrigin(origin, epoch)),
+    origins.format(joinOrigin(origin, epoch)),
     peer,
     String(lastId),
     String(peerLastId),

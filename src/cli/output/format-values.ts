@@ -6,7 +6,6 @@ import type { Timestamp } from '../../gen/google/protobuf/timestamp.js';
 import { formatShellWord } from '../../testbed/scenario/external/commands.js';
 import { formatBytes, formatNumber } from '../../text/format.js';
 import { toNetworkTime } from '../../text/network-time.js';
-import { formatOrigin, originOf } from '../../text/origin.js';
 import type { Io } from '../io.js';
 
 const BAR_LEVELS = '▁▂▃▄▅▆▇█';
@@ -140,9 +139,4 @@ export function formatProgressBar(done: number, total: number, rate: number, res
   const fraction = total === 0 ? 0 : Math.min(1, done / total);
   const full = Math.round(fraction * PROGRESS_BAR_WIDTH);
   return `[${'#'.repeat(full)}${'-'.repeat(PROGRESS_BAR_WIDTH - full)}] ${Math.floor(fraction * 100)}%  ${formatBytes(rate)}/s${rest}`;
-}
-
-/** Formats the origin of a message. In a cluster, it includes the epoch, because IDs restart in each epoch. */
-export function formatPublisher(message: { readonly origin: string; readonly epoch?: string | undefined }): string {
-  return formatOrigin(originOf(message));
 }

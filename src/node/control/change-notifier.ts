@@ -3,7 +3,9 @@
 // Each waiting call registers a `Waiter` with the node's `ChangeNotifier` and checks its condition again after every
 // wake-up. A wake-up does not imply that the condition holds, and no wake-up is lost.
 
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { OriginFormatter } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
 import { hasUnsavedRumors, type RequestedRumors, resolveOrigin } from './version-vector.js';
@@ -141,13 +143,13 @@ export async function awaitVersionVector(
     return missing.length === 0;
   };
   if (!(await awaitChange(control, notifier, hasAllRumors, wait)))
-    throw missingRumorsError(
-      control.query((node) =>
-        missing.map((each) => ({
-          origin: each.origin,
-          firstId: node.nextId(resolveOrigin(node, each)),
-          lastId: each.lastId,
-        })),
+    throw control.query((node) =>
+      missingRumorsError(
+        missing.map((each) => {
+          const origin = resolveOrigin(node, each);
+          return { origin, firstId: node.nextId(origin), lastId: each.lastId };
+        }),
+        new OriginFormatter(node.vector().map(({ identifier }) => identifier)),
       ),
     );
   if (control.query((node) => hasUnsavedRumors(node, vector))) await awaitMessagesSaved(control);
@@ -203,9 +205,13 @@ export async function awaitChange(
  * Builds a TIMED_OUT error that lists the missing rumors. The error metadata contains `missing` (a JSON array of
  * objects with `origin`, `firstId` and `lastId`) and `missingOriginCount`.
  */
-function missingRumorsError(missing: readonly MissingRange[]): PeersterError {
-  const summary = joinWithin(missing.map(formatRange), ', ', MAX_ERROR_BYTES.message);
-  const ranges = missing.map((range) => JSON.stringify(range));
+function missingRumorsError(missing: readonly MissingRange[], origins: OriginFormatter): PeersterError {
+  const summary = joinWithin(
+    missing.map((range) => formatRange(range, origins)),
+    ', ',
+    MAX_ERROR_BYTES.message,
+  );
+  const ranges = missing.map((range) => JSON.stringify({ ...range, origin: nodeNameOf(range.origin) }));
   const list = joinWithin(ranges, ',', MAX_ERROR_BYTES.metadata);
   const rest = missing.length - summary.count;
   return new PeersterError(
@@ -218,8 +224,8 @@ function missingRumorsError(missing: readonly MissingRange[]): PeersterError {
   );
 }
 
-function formatRange({ origin, firstId, lastId }: MissingRange): string {
-  return `${firstId === lastId ? `ID ${firstId}` : `IDs ${firstId} to ${lastId}`} from ${origin}`;
+function formatRange({ origin, firstId, lastId }: MissingRange, origins: OriginFormatter): string {
+  return `${firstId === lastId ? `ID ${firstId}` : `IDs ${firstId} to ${lastId}`} from ${origins.format(origin)}`;
 }
 
 /**

@@ -2,8 +2,9 @@
 
 import { STALL_CAUSES, type Stall, type StallCause } from '../../core/delivery/stall-detector.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { escapeName } from '../../text/escape-name.js';
-import { formatOrigin } from '../../text/origin.js';
+import { splitOrigin } from '../../text/origin.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
 
@@ -33,8 +34,8 @@ export class StallLogger {
     for (const key of this.logged.keys()) {
       if (stalled.has(key)) continue;
       this.logged.delete(key);
-      const origin = formatOrigin(key);
-      this.report('info', `replication of "${escapeName(origin)}" is no longer stalled`, { origin });
+      const origin = nodeNameOf(key);
+      this.report('info', `replication of "${escapeName(origin)}" is no longer stalled`, splitOrigin(key));
     }
     for (const stall of stalls)
       if (this.logged.get(stall.origin) !== stall.cause && this.throttle.allows(`${stall.cause} ${stall.origin}`))
@@ -43,7 +44,7 @@ export class StallLogger {
 
   private warn(stall: Stall, stalledOrigins: number, now: number): void {
     const { nextId, peerNextId, since, cause, awaited } = stall;
-    const [origin, peer] = [formatOrigin(stall.origin), formatAddress(stall.peer)];
+    const [origin, peer] = [nodeNameOf(stall.origin), formatAddress(stall.peer)];
     const explanation =
       awaited === undefined
         ? `likely cause: ${STALL_CAUSES[cause]}`
@@ -52,7 +53,7 @@ export class StallLogger {
     this.report(
       'warn',
       `replication of "${escapeName(origin)}" has stalled: message ${nextId} has been missing for ${Math.round((now - since) / 1_000)} s, although ${peer} has reached ID ${peerNextId - 1}; ${explanation}`,
-      { origin, peer, cause, stalledOrigins },
+      { ...splitOrigin(stall.origin), peer, cause, stalledOrigins },
     );
   }
 }

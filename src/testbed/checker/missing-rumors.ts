@@ -5,7 +5,6 @@
 // obstacle for the user.
 
 import { formatPercent } from '../../text/format.js';
-import { formatOrigin } from '../../text/origin.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
@@ -366,8 +365,8 @@ function hopsFrom(
 
 export type NodeNameLookup = (node: number) => string;
 
-export function formatRumors(origin: string, first: number, last: number): string {
-  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} from ${formatOrigin(origin)}`;
+export function formatRumors(publisher: string, first: number, last: number): string {
+  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} from ${publisher}`;
 }
 
 export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLookup): string {

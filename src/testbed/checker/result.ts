@@ -2,7 +2,6 @@
 // the assertion results with the run monitor's observations into an outcome (PASS, FAIL or INVALID) and its reasons.
 
 import { formatPercent } from '../../text/format.js';
-import { formatOrigin } from '../../text/origin.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import type { PrintedLine } from '../engines/engine.js';
 import type { NetworkReport } from '../recording/network-report.js';
@@ -301,7 +300,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
       passed: count === 0,
       measured: count === 0 ? 'all delivered in order' : `${count} delivered out of order`,
     };
-  const measured = `${run.names[twice.node]} processed message ${twice.id} from ${formatOrigin(twice.origin)} twice`;
+  const measured = `${run.names[twice.node]} processed message ${twice.id} from ${run.recorder.origins.format(twice.origin)} twice`;
   return { passed: false, measured, isCertain: true };
 }
 
@@ -348,19 +347,19 @@ function measureDelivered({ to, fraction, within, by, acceptsGaps }: DeliveryDea
   const late =
     missing.length === 0
       ? `last delivery ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
-      : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run.names)}`;
+      : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run)}`;
   return { passed: deliveredFraction >= fraction, measured: `${formatPercent(deliveredFraction)}, ${late}` };
 }
 
 /**
  * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3`.
  */
-function formatMissing(missing: readonly ExpectedDelivery[], names: readonly string[]): string {
+function formatMissing(missing: readonly ExpectedDelivery[], { names, recorder }: RecordedRun): string {
   const rumors = [...new Set(missing.map(({ rumor }) => rumor))];
   const listed = rumors.slice(0, MAX_LISTED).map((rumor) => {
     const nodes = missing.filter((pair) => pair.rumor === rumor).map(({ node }) => names[node]);
     const more = nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '';
-    return `message ${rumor.id} from ${formatOrigin(rumor.origin)} never reached ${nodes.slice(0, MAX_LISTED).join(', ')}${more}`;
+    return `message ${rumor.id} from ${recorder.origins.format(rumor.origin)} never reached ${nodes.slice(0, MAX_LISTED).join(', ')}${more}`;
   });
   return [...listed, ...(rumors.length > MAX_LISTED ? [`and ${rumors.length - MAX_LISTED} more messages`] : [])].join(
     '; ',

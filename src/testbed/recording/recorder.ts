@@ -5,7 +5,7 @@
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { formatOrigin } from '../../text/origin.js';
+import { OriginFormatter } from '../../text/origin.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { CustomMetricCollector } from './custom-metrics.js';
@@ -33,6 +33,8 @@ export class Recorder implements NetworkObserver {
   deliveries = 0;
   /** Number of datagrams that delivered at least one new rumor. */
   usefulDatagrams = 0;
+  /** Formats origins, with the epoch if the node has published messages in several runs. */
+  readonly origins = new OriginFormatter();
   readonly actions: RecordedAction[] = [];
   /**
    * Time at which each node was added or last restarted. If a rumor was published before this time, its delivery
@@ -53,7 +55,7 @@ export class Recorder implements NetworkObserver {
     private readonly tracksFormerReplicas = false,
   ) {
     this.customMetrics = customMetrics;
-    this.deliveryTable = new DeliveryTable(nodes);
+    this.deliveryTable = new DeliveryTable(nodes, this.origins);
     this.load = new TrafficLoad(nodes);
   }
 
@@ -148,7 +150,10 @@ class DeliveryTable {
   private readonly gaps = new Map<number, Map<string, { readonly lastId: number; readonly at: number }[]>>();
 
   /** @param nodes Initial number of nodes. The number grows as nodes join. */
-  constructor(private nodes: number) {}
+  constructor(
+    private nodes: number,
+    private readonly origins: OriginFormatter,
+  ) {}
 
   /** Records that a node accepted a rumor. Returns false if the table has no capacity left for the rumor. */
   accept(at: number, node: number, origin: string, id: number, from: number): boolean {
@@ -182,7 +187,7 @@ class DeliveryTable {
   get(origin: string, id: number): RumorRecord {
     const rumor = this.find(origin, id);
     if (rumor === undefined)
-      throw invalidRequest(`rumor ${id} from "${formatOrigin(origin)}" was not seen in this network`);
+      throw invalidRequest(`rumor ${id} from "${this.origins.format(origin)}" was not seen in this network`);
     return rumor;
   }
 
@@ -210,6 +215,7 @@ class DeliveryTable {
   }
 
   private add(origin: string, id: number): RumorRecord | undefined {
+    this.origins.add(origin);
     if ((this.rumors.length + 1) * this.nodes > MAX_PAIRS) return undefined;
     const rumor = new RumorRecord(origin, id, this.nodes);
     this.rumors.push(rumor);

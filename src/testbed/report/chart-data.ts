@@ -1,6 +1,5 @@
 // Collects the per-node data that the charts of an HTML report need and that a `NetworkReport` does not contain.
 
-import { formatOrigin } from '../../text/origin.js';
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
 import type { RunHistory } from '../recording/run-history.js';
 import { type Infection, MAX_MAP_NODES, MAX_TREE_NODES, type MapVertex } from './charts/graphs.js';
@@ -51,7 +50,7 @@ function buildPropagationTree(
       at: recorder.ageOf(rumor, node),
     };
   });
-  return { rumor: `${formatOrigin(rumor.origin)}:${rumor.id}`, tree };
+  return { rumor: recorder.origins.label(rumor.origin, rumor.id), tree };
 }
 
 /**

@@ -1,8 +1,8 @@
 // Exports run results in machine-readable formats: JSON, CSV and JUnit XML.
 
 import { type Options, stringify } from 'csv-stringify/sync';
+import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { settings } from '../../core/protocol/settings.js';
-import { formatOrigin } from '../../text/origin.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, listEvidence } from '../checker/result.js';
@@ -51,7 +51,7 @@ export function startupFailureToJson({ name }: Scenario, reason: string, provena
   return format({ name, provenance, outcome: 'FAIL', reasons: [reason], runs: [] });
 }
 
-const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops';
+const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops,epoch';
 
 /**
  * Yields CSV text with one row for each rumor that each node stores at the end of a run. Latencies match those in the
@@ -70,7 +70,7 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
       seed,
       engine.kind,
       strategyOf(scenario),
-      formatOrigin(rumor.origin),
+      nodeNameOf(rumor.origin),
       rumor.id,
       names[node] as string,
       names[rumor.deliveredBy(node)] ?? '',
@@ -78,6 +78,7 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
       rumor.acceptedAt(node),
       formatCsvNumber(engine.state(node) === 'up' ? recorder.ageOf(rumor, node) : Number.NaN),
       formatCsvNumber(hops[node] as number),
+      epochOf(rumor.origin),
     ]);
     yield formatCsv(rows);
   }

@@ -83,7 +83,8 @@ export async function findPendingRumor(
     const request = { filter: { ...filter, origin, kind: rumorKind }, newestFirst: true, pageSize: 1 };
     // The call fails if the replica has stopped in the meantime.
     const id = (await replica.listMessages(request).catch(() => undefined))?.messages[0]?.id ?? 0;
-    if (id >= missing.first) return `rumor ${id} from ${origin} is on its way to ${receiver}`;
+    if (id >= missing.first)
+      return `rumor ${id} from ${network.recorder.origins.format(missing.origin)} is on its way to ${receiver}`;
   }
   return undefined;
 }

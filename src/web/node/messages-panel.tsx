@@ -9,7 +9,7 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { type Gap, GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
 import { formatCount } from '../../text/format.js';
-import { formatOrigin, originOf } from '../../text/origin.js';
+import { OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
 import { isPageVisible } from '../route.js';
 import { Badge, Callout, EmptyState } from '../ui/components.js';
@@ -202,18 +202,27 @@ function Messages({ session: { inbox, names }, conversation: { messages, hasEarl
         {topic === '' ? 'Messages appear here as they arrive.' : 'The topic must match exactly, including its case.'}
       </EmptyState>
     );
+  const origins = new OriginFormatter(messages.map(originOf));
   return (
     <ol>
       {messages.map((message) => (
         <MessageRow
           key={message.offset}
           message={message}
+          label={formatLabel(message, origins)}
           isOwn={message.origin === inbox.ownName}
           via={names.nameOf(message.receivedFrom)}
         />
       ))}
     </ol>
   );
+}
+
+/** Formats the ID of a message, or the range of IDs of a gap. */
+function formatLabel(message: NodeMessage, origins: OriginFormatter): string {
+  const { firstId = message.id, lastId = message.id } = message.gap ?? {};
+  const format = (id: number): string => formatMessageId(originOf(message), id, origins);
+  return firstId === lastId ? format(firstId) : `${format(firstId)} to ${format(lastId)}`;
 }
 
 interface EarlierMessagesProps extends MessageListProps {
@@ -249,6 +258,7 @@ function EarlierMessages({ session, conversation, first }: EarlierMessagesProps)
 
 interface MessageRowProps {
   readonly message: NodeMessage;
+  readonly label: string;
   readonly isOwn: boolean;
   /** The neighbor that delivered the message, by name if known and otherwise by address. */
   readonly via: string;
@@ -258,24 +268,22 @@ interface MessageRowProps {
 class MessageRow extends Component<MessageRowProps> {
   /** Skips re-rendering unchanged rows, which matters in long conversations. Messages are immutable. */
   override shouldComponentUpdate(next: MessageRowProps): boolean {
-    return next.message !== this.props.message || next.via !== this.props.via || next.isOwn !== this.props.isOwn;
+    const { message, label, via, isOwn } = this.props;
+    return next.message !== message || next.label !== label || next.via !== via || next.isOwn !== isOwn;
   }
 
   override render({
-    message: { origin, epoch, id, text, data, topic, acceptTime, kind, gap },
+    message: { origin, id, text, data, topic, acceptTime, kind, gap },
+    label,
     isOwn,
     via,
   }: MessageRowProps) {
-    if (gap !== undefined) return <GapRow origin={origin} gap={gap} />;
+    if (gap !== undefined) return <GapRow range={label} gap={gap} />;
     return (
       <li class={isOwn ? 'message own' : 'message'}>
         <p class="metadata">
           <bdi class="author">{origin}</bdi>{' '}
-          {kind === MessageKind.RUMOR && (
-            <code title={`Message ${id} from ${formatOrigin(originOf({ origin, epoch }))}`}>
-              {formatMessageId(origin, id)}
-            </code>
-          )}{' '}
+          {kind === MessageKind.RUMOR && <code title={`Message ${id} from ${origin}`}>{label}</code>}{' '}
           {via !== '' && via !== origin && (
             <span>
               via <bdi>{via}</bdi>
@@ -306,8 +314,7 @@ class MessageRow extends Component<MessageRowProps> {
   }
 }
 
-function GapRow({ origin, gap: { firstId, lastId, reason } }: { readonly origin: string; readonly gap: Gap }) {
-  const range = [...new Set([firstId, lastId])].map((id) => formatMessageId(origin, id)).join(' to ');
+function GapRow({ range, gap: { firstId, lastId, reason } }: { readonly range: string; readonly gap: Gap }) {
   return (
     <li class="message">
       <Callout title={`Skipped ${formatCount(lastId - firstId + 1, 'message')} (${range}).`}>

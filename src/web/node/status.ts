@@ -17,6 +17,7 @@ import {
   type VersionVectorEntry,
 } from '../../gen/web/peerster/v1/node_pb.js';
 import { formatCount } from '../../text/format.js';
+import { OriginFormatter, originOf } from '../../text/origin.js';
 import { asSentence, formatAge, formatDuration, formatMessageId, listNames } from '../ui/text.js';
 
 /** A snapshot of a node. */
@@ -177,7 +178,8 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
   const [stall] = stalls;
   if (stall !== undefined) {
     const others = stalls.length > 1 ? ` Also stalled: ${formatCount(stalls.length - 1, 'other origin')}.` : '';
-    const [id, time] = [formatMessageId(stall.origin, stall.lastId + 1), 1_000 * Number(stall.duration?.seconds ?? 0)];
+    const id = formatMessageId(originOf(stall), stall.lastId + 1, new OriginFormatter(status.vector.map(originOf)));
+    const time = 1_000 * Number(stall.duration?.seconds ?? 0);
     warnings.push({
       tone: 'warn',
       title: `Stuck behind ${nameOf(stall.peer)}.`,

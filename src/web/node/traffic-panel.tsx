@@ -3,6 +3,7 @@
 import { useSignal } from '@preact/signals';
 import { Activity, ListOrdered } from 'lucide-preact';
 import { formatCount, formatNumber } from '../../text/format.js';
+import { OriginFormatter, originOf } from '../../text/origin.js';
 import { createScale } from '../ui/chart.js';
 import { Badge, Card } from '../ui/components.js';
 import { matchesFilter, SearchField, Table } from '../ui/controls.js';
@@ -79,6 +80,7 @@ export function VersionVectorCard({ status: { vector, info } }: { readonly statu
   const stalled = new Set(info.stalls.map(({ origin }) => origin));
   // An origin that has restarted has one entry per epoch. The last entry belongs to its latest epoch.
   const latest = [...new Map(vector.map((entry) => [entry.origin, entry])).values()];
+  const origins = new OriginFormatter(vector.map(originOf));
   const found = latest
     .filter(({ origin }) => matchesFilter(origin, filter.value))
     .sort((a, b) => Number(stalled.has(b.origin)) - Number(stalled.has(a.origin)) || compareNames(a.origin, b.origin));
@@ -92,13 +94,15 @@ export function VersionVectorCard({ status: { vector, info } }: { readonly statu
         <p class="quiet">{latest.length === 0 ? 'This node has no public messages yet.' : 'No origin matches.'}</p>
       ) : (
         <Table columns={['Origin', 'Complete up to']} more={found.length - MAX_DISPLAYED_ORIGINS}>
-          {found.slice(0, MAX_DISPLAYED_ORIGINS).map(({ origin, lastId }) => (
+          {found.slice(0, MAX_DISPLAYED_ORIGINS).map(({ origin, epoch, lastId }) => (
             <tr key={origin}>
               <th scope="row">
                 <bdi title={origin}>{shortenName(origin)}</bdi>{' '}
                 {stalled.has(origin) && <Badge tone="warn">Stuck</Badge>}
               </th>
-              <td>{lastId === 0 ? 'None' : <code>{formatMessageId(origin, lastId)}</code>}</td>
+              <td>
+                {lastId === 0 ? 'None' : <code>{formatMessageId(originOf({ origin, epoch }), lastId, origins)}</code>}
+              </td>
             </tr>
           ))}
         </Table>

@@ -11,6 +11,7 @@ import type {
   StrategyParameters,
   StrategyRumor,
 } from '../../core/dissemination/strategy.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { Engine } from '../../testbed/engines/engine.js';
 import type { NetworkObserver } from '../../testbed/engines/network-observer.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
@@ -254,7 +255,7 @@ class MessageSpread {
   }
 
   private get title(): string {
-    return `message ${this.message.origin}:${this.message.id}`;
+    return `message ${nodeNameOf(this.message.origin)}:${this.message.id}`;
   }
 
   private toDiagnosis(

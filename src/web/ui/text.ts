@@ -2,12 +2,14 @@
 
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { escapeCharacter } from '../../core/protocol/names.js';
 import { VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
 import { toNetworkTime } from '../../text/network-time.js';
+import { OriginFormatter } from '../../text/origin.js';
 
 /** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {
@@ -55,8 +57,8 @@ export function shortenName(name: string): string {
 }
 
 /** Formats the ID of a message as the command line does, for example as `n1:3`. A long origin is truncated. */
-export function formatMessageId(origin: string, id: number): string {
-  return `${shortenName(origin)}:${id}`;
+export function formatMessageId(origin: string, id: number, origins = new OriginFormatter()): string {
+  return origins.label(origin, id, shortenName(nodeNameOf(origin)));
 }
 
 /** Formats names for use in a sentence, for example `n1, n2 and n3` or `n1, n2, n3 and 4 more`. */

@@ -1,6 +1,7 @@
 // Tests the HTML report.
 
 import { describe, expect, test } from 'vitest';
+import { epochOf } from '../../../src/core/protocol/epoch.js';
 import { SeriesBuilder } from '../../../src/testbed/recording/run-history.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
@@ -284,12 +285,14 @@ test('the network map marks unreached nodes, and the deliveries CSV lists sender
   const rows = [header, ...chunks.join('').split(/(?<=\n)/)];
   expect(rows).toHaveLength(1 + 12);
   expect(rows[0]).toMatch(
-    /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops\n$/,
+    /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops,epoch\n$/,
   );
+  const epoch = epochOf(network.recorder.deliveryTable.published[0]?.origin ?? '');
+  expect(epoch).toHaveLength(16);
   expect(rows.slice(1, 4)).toEqual([
-    '7,emulated,tree,n1,1,n1,,1000,1000,0,0\n',
-    '7,emulated,tree,n1,1,n2,n1,1000,1020,20,1\n',
-    '7,emulated,tree,n1,1,n3,n2,1000,1040,40,2\n',
+    `7,emulated,tree,n1,1,n1,,1000,1000,0,0,${epoch}\n`,
+    `7,emulated,tree,n1,1,n2,n1,1000,1020,20,1,${epoch}\n`,
+    `7,emulated,tree,n1,1,n3,n2,1000,1040,40,2,${epoch}\n`,
   ]);
 });
 

@@ -175,6 +175,12 @@ const styleAt = (frame: Frame, row: number, mark: string) =>
   frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
 describe('DeliveryBoard', () => {
+  test('DeliveryBoard adds a row for a rumor whose ID an earlier run of the node has used', () => {
+    const board = new DeliveryBoard(names(2));
+    for (const digit of 'ab') board.record(0, { ...rumor('n1', 1), epoch: digit.repeat(16) }, 1);
+    expect(board.rows.map(({ label }) => label)).toEqual(['n1:1', 'n1@bbbbbb:1']);
+  });
+
   test('DeliveryBoard ignores a duplicate delivery of a rumor to the same node', () => {
     const board = new DeliveryBoard(names(2));
     board.record(0, rumor('n1', 1), 1);

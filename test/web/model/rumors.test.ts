@@ -2,6 +2,7 @@
 
 import { create } from '@bufbuild/protobuf';
 import { describe, expect, test } from 'vitest';
+import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import {
   NetworkEventSchema,
   NetworkRumorSchema,
@@ -127,4 +128,11 @@ describe('coverageOf and describeCoverage', () => {
       'Delivered to all 4 running nodes in 40 ms. The lower bound without faults is 10 ms.',
     );
   });
+});
+
+test('RumorTracker labels rumors with their epoch only if the publisher has several', () => {
+  const rumors = new RumorTracker();
+  const origins = [joinOrigin('A', 'a'.repeat(16)), joinOrigin('A', 'b'.repeat(16)), joinOrigin('B', 'c'.repeat(16))];
+  for (const origin of origins) rumors.accept({ origin, id: 1 }, A, 0, -1);
+  expect(rumors.newest.map(({ label }) => label)).toEqual(['B:1', 'A@bbbbbb:1', 'A@aaaaaa:1']);
 });

@@ -24,6 +24,7 @@ import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
 import { escapeName } from '../../../text/escape-name.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
+import { OriginFormatter, originOf } from '../../../text/origin.js';
 import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
 import { ErrorWithHint, type Io, UsageError } from '../../io.js';
 import { printList } from '../../output/format-values.js';
@@ -514,10 +515,11 @@ export async function watch({ networks, network, flags, io }: HandlerContext<Wat
     },
     { signal },
   );
+  const origins = new OriginFormatter();
   try {
     for await (const response of stream) {
       if (response.event?.$case === 'subscribed') io.err(`peerster network watch: watching ${flags.address}\n`);
-      io.out((json ? formatJson : formatText)(response).join(''));
+      io.out((json ? formatJson(response) : formatText(response, origins)).join(''));
     }
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -536,9 +538,9 @@ function formatJson({ event: item }: api.WatchNetworkResponse): string[] {
   return item?.$case === 'missedEventCount' ? [formatJsonLine({ missedEventCount: String(item.value) })] : [];
 }
 
-function formatText({ event: item }: api.WatchNetworkResponse): string[] {
+function formatText({ event: item }: api.WatchNetworkResponse, origins: OriginFormatter): string[] {
   if (item?.$case === 'batch')
-    return item.value.events.map((event) => `${formatTime(event.time)}  ${formatEvent(event)}\n`);
+    return item.value.events.map((event) => `${formatTime(event.time)}  ${formatEvent(event, origins)}\n`);
   if (item?.$case === 'aggregate') return [`${formatTime(item.value.endTime)}  ${formatAggregate(item.value)}\n`];
   return item?.$case === 'missedEventCount'
     ? [`${' '.repeat(11)}  ${item.value} events were dropped because the client could not keep up\n`]
@@ -549,7 +551,7 @@ function formatTime(time: api.NetworkEvent['time']): string {
   return `${formatNumber(Math.round(fromDuration(time)))} ms`.padStart(11);
 }
 
-function formatEvent({ node: name, payload }: api.NetworkEvent): string {
+function formatEvent({ node: name, payload }: api.NetworkEvent, origins: OriginFormatter): string {
   const node = escapeName(name);
   switch (payload?.$case) {
     case 'packet': {
@@ -557,7 +559,8 @@ function formatEvent({ node: name, payload }: api.NetworkEvent): string {
       return `${node} → ${escapeName(receiver)}  ${kind}, ${sizeBytes} bytes, ${lost ? 'lost' : `${Math.round(fromDuration(delay))} ms`}`;
     }
     case 'accepted':
-      return `${node} accepted rumor ${payload.value.id} from ${escapeName(payload.value.origin)}${payload.value.sender === '' ? '' : ` via ${escapeName(payload.value.sender)}`}`;
+      origins.add(originOf(payload.value));
+      return `${node} accepted rumor ${payload.value.id} from ${escapeName(origins.format(originOf(payload.value)))}${payload.value.sender === '' ? '' : ` via ${escapeName(payload.value.sender)}`}`;
     case 'change':
       return `${node} ${enumToString(api.NodeChange, payload.value)}`;
     case 'link':

@@ -8,6 +8,7 @@
 import { isSameContent } from '../../../core/protocol/content.js';
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
+import { OriginFormatter } from '../../../text/origin.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
 
@@ -77,6 +78,8 @@ class CheckedNode {
 export class CheckerState {
   /** The node models, by node index. */
   readonly nodes = new Map<number, CheckedNode>();
+  /** Formats origins for the descriptions of violations. */
+  readonly origins = new OriginFormatter();
 
   constructor(
     private readonly directory: NodeDirectory,

@@ -168,7 +168,7 @@ export class RumorAcceptanceCheck extends BaseTrafficCheck implements TrafficChe
     record.evidence = [...record.evidence.slice(-6), received, seen];
     const isRepeated = record.denials >= DENIAL_THRESHOLD && at - record.firstAt >= 2 * ackTimeout;
     if (!isRepeated && !this.state.isStrict('G3')) return;
-    const what = `reported rumor ${record.id} from ${origin} as missing after receiving it in sequence${record.denials > 1 ? ` ${record.denials} times` : ''}`;
+    const what = `reported rumor ${record.id} from ${this.state.origins.format(origin)} as missing after receiving it in sequence${record.denials > 1 ? ` ${record.denials} times` : ''}`;
     this.state.violations.add('G3', from, at, what, record.evidence);
     this.records.find(from)?.delete(origin);
   }
@@ -275,13 +275,13 @@ export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficChec
         'R6',
         from,
         at,
-        `sent rumor ${packet.id} from ${packet.origin} without having received it`,
+        `sent rumor ${packet.id} from ${this.state.origins.format(packet.origin)} without having received it`,
         [seen],
       );
     violations.countPassed('R6');
     if ([received.rumor, ...received.others].some((other) => hasSameContent(other, packet)))
       return violations.countPassed('I6');
-    const what = `changed the text of rumor ${packet.id} from ${packet.origin} before forwarding it`;
+    const what = `changed the text of rumor ${packet.id} from ${this.state.origins.format(packet.origin)} before forwarding it`;
     violations.add('I6', from, at, what, [received.first, seen]);
   }
 }
@@ -303,7 +303,7 @@ export class VersionVectorCheck extends BaseTrafficCheck implements TrafficCheck
     const checked = this.records.ensure(() => new Map(), from);
     for (let id = checked.get(identifier) ?? 1; id < nextId; id++) {
       if (history.find(identifier, id) === undefined) {
-        const what = `reported next ID ${nextId} for origin ${identifier} without having received rumor ${id}`;
+        const what = `reported next ID ${nextId} for origin ${this.state.origins.format(identifier)} without having received rumor ${id}`;
         return this.state.violations.add('G2', from, at, what, [seen]);
       }
       checked.set(identifier, id + 1);
@@ -382,7 +382,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
     const isRepeated =
       request.evidence.length >= UNSERVED_THRESHOLD && at - since >= 3 * Math.max(ackTimeout, antiEntropy);
     if (!isRepeated && !(this.state.isStrict('G10') && request.evidence.length >= STRICT_UNSERVED_THRESHOLD)) return;
-    const what = `did not send ${this.state.node(from).name} any of the rumors it was missing (for example, rumor ${nextId} from ${origin} was requested ${request.evidence.length} times)`;
+    const what = `did not send ${this.state.node(from).name} any of the rumors it was missing (for example, rumor ${nextId} from ${this.state.origins.format(origin)} was requested ${request.evidence.length} times)`;
     this.state.violations.add('G10', to, at, what, request.evidence);
     this.records.delete(to, from);
   }

@@ -305,7 +305,7 @@ export class CoinFlipCheck extends BaseTrafficCheck implements TrafficCheck {
     record.evidence = [...record.evidence.slice(-3), seen];
     if (record.sent < MIN_TRANSMISSIONS || record.redundant < MIN_REDUNDANT_FRACTION * record.sent)
       return this.state.violations.countPassed('G13');
-    const what = `sent rumor ${id} from ${origin} ${record.sent} times, including ${record.redundant} times to peers that had already reported having it`;
+    const what = `sent rumor ${id} from ${this.state.origins.format(origin)} ${record.sent} times, including ${record.redundant} times to peers that had already reported having it`;
     this.state.violations.add('G13', from, at, what, record.evidence);
   }
 
@@ -324,7 +324,7 @@ export class CoinFlipCheck extends BaseTrafficCheck implements TrafficCheck {
     const isSecondFlip = late !== undefined && isQuiet && transmissions.every(isAcknowledged);
     transmissions.push(seen);
     if (!isSecondFlip) return;
-    const what = `sent rumor ${id} from ${origin} again after the acknowledgment timeout, although ${this.state.node(late.to).name} had acknowledged it`;
+    const what = `sent rumor ${id} from ${this.state.origins.format(origin)} again after the acknowledgment timeout, although ${this.state.node(late.to).name} had acknowledged it`;
     this.state.violations.add('G13', from, at, what, [
       late,
       this.lastStatuses.find(from, late.to) as ObservedPacket,

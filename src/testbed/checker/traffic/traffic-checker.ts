@@ -99,7 +99,10 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
       if (kind === 'fetch') history.isIncomplete = true;
       else if (kind !== 'query') history.hasDiscarded ||= ranges.some(({ firstId }) => firstId > 1);
     }
-    if (isRumor(packet) && nodeNameOf(packet.origin) === name) history.addOwnRumor(packet);
+    if (isRumor(packet) && nodeNameOf(packet.origin) === name) {
+      history.addOwnRumor(packet);
+      this.state.origins.add(packet.origin);
+    }
     for (const check of this.checks) check.sent?.(seen);
   }
 

@@ -7,7 +7,7 @@ import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { LogEntry } from '../../../core/rumors/log-entry.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
-import { formatOrigin } from '../../../text/origin.js';
+import { OriginFormatter } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './node-table.js';
@@ -112,6 +112,10 @@ export class InvariantChecker {
       fail(4, node, 'exceeded the limit on the number of peers', network.now);
   }
 
+  private formatOrigin(origin: string): string {
+    return new OriginFormatter([...this.issued.keys(), ...this.routes.keys()]).format(origin);
+  }
+
   private stateOf(index: number, node: Node): CheckedState {
     const before = this.states[index];
     if (before?.node === node) return before;
@@ -144,7 +148,7 @@ export class InvariantChecker {
     for (let earlier = first; earlier < firstId; earlier++) this.checkAccepted(node, origin, earlier, ids, now);
     if (entry.kind === 'gap') {
       if (firstId < (nextIds.get(origin) ?? 1))
-        fail(1, node, `reported a gap at ${formatOrigin(origin)}:${firstId} too late`, now);
+        fail(1, node, `reported a gap at ${this.formatOrigin(origin)}:${firstId} too late`, now);
       firstChecked.set(origin, id + 1);
       gapEnds.set(origin, id + 1);
       // Only in the course mode is a node's name also its origin.
@@ -152,14 +156,14 @@ export class InvariantChecker {
       return;
     }
     if (id < (gapEnds.get(origin) ?? 1))
-      fail(1, node, `accepted rumor ${formatOrigin(origin)}:${id} after skipping it`, now);
-    if (ids.has(id)) fail(1, node, `accepted rumor ${formatOrigin(origin)}:${id} twice`, now);
+      fail(1, node, `accepted rumor ${this.formatOrigin(origin)}:${id} after skipping it`, now);
+    if (ids.has(id)) fail(1, node, `accepted rumor ${this.formatOrigin(origin)}:${id} twice`, now);
     const { content } = entry.message;
     if (this.published.get(nodeNameOf(origin))?.has(contentKey(content)) !== true)
       fail(
         2,
         node,
-        `stored rumor ${formatOrigin(origin)}:${id} "${formatPayload(content.payload)}", which was never published`,
+        `stored rumor ${this.formatOrigin(origin)}:${id} "${formatPayload(content.payload)}", which was never published`,
         now,
       );
     ids.add(id);
@@ -180,7 +184,8 @@ export class InvariantChecker {
 
   private checkNext(node: Node, state: CheckedState, origin: string, nextId: number, now: number): void {
     const before = state.nextIds.get(origin) ?? 1;
-    if (nextId < before) fail(3, node, `decreased its next ID for origin ${origin} from ${before} to ${nextId}`, now);
+    if (nextId < before)
+      fail(3, node, `decreased its next ID for origin ${this.formatOrigin(origin)} from ${before} to ${nextId}`, now);
     state.nextIds.set(origin, nextId);
     for (let id = Math.max(before, state.firstChecked.get(origin) ?? 1); id < nextId; id++)
       this.checkAccepted(node, origin, id, state.accepted.get(origin), now);
@@ -200,7 +205,7 @@ export class InvariantChecker {
     if (ids?.has(id) === true) return;
     if (origin === node.origin) setOf(this.routes, origin).add(id);
     if (this.routes.get(origin)?.has(id) === true || this.issued.get(origin)?.has(id) !== true) return;
-    fail(3, node, `advanced past rumor ${formatOrigin(origin)}:${id} without accepting it`, now);
+    fail(3, node, `advanced past rumor ${this.formatOrigin(origin)}:${id} without accepting it`, now);
   }
 }
 

@@ -2,14 +2,22 @@
 //
 // `DeliveryBoard` stores the state, and `drawBoard` lays it out as a `Frame` of styled text. Frames contain no escape
 // codes; display.ts renders them for a terminal.
-import { nodeNameOf } from '../../../core/protocol/epoch.js';
+import { OriginFormatter, originOf } from '../../../text/origin.js';
 import { formatSeconds } from '../../checker/format.js';
 import { alignLeft, displayWidth, truncate } from './width.js';
+
+interface BoardRumor {
+  readonly origin: string;
+  readonly epoch?: string | undefined;
+  readonly id: number;
+  readonly text: string;
+}
 
 /** The delivery state of one rumor. Times are in milliseconds since the board was started. */
 export interface RumorRow {
   readonly origin: string;
-  readonly id: number;
+  /** The message ID, for example `n1:3`. */
+  readonly label: string;
   readonly text: string;
   readonly firstSeenAt: number;
   /** Time at which each node was first seen to have the rumor. Undefined for nodes that do not have it yet. */
@@ -23,6 +31,7 @@ export interface RumorRow {
 /** Tracks which rumors each node of a network is known to have. */
 export class DeliveryBoard {
   private readonly byRumor = new Map<string, RumorRow>();
+  private readonly origins = new OriginFormatter();
   private readonly rumorCounts: number[];
 
   constructor(readonly names: readonly string[]) {
@@ -40,7 +49,7 @@ export class DeliveryBoard {
   }
 
   /** Records that a node has a rumor. Returns the rumor's row, or undefined if the delivery was already recorded. */
-  record(node: number, rumor: { origin: string; id: number; text: string }, at: number): RumorRow | undefined {
+  record(node: number, rumor: BoardRumor, at: number): RumorRow | undefined {
     const row = this.row(rumor, at);
     if (row.receivedAt[node] !== undefined) return undefined;
     row.receivedAt[node] = at;
@@ -50,15 +59,16 @@ export class DeliveryBoard {
     return row;
   }
 
-  private row(rumor: { origin: string; id: number; text: string }, at: number): RumorRow {
-    const key = `${rumor.id} ${rumor.origin}`;
+  private row(rumor: BoardRumor, at: number): RumorRow {
+    const origin = originOf(rumor);
+    const key = `${rumor.id} ${origin}`;
     const known = this.byRumor.get(key);
     if (known !== undefined) return known;
-    const { origin, id, text } = rumor;
+    this.origins.add(origin);
     const row = {
-      origin: nodeNameOf(origin),
-      id,
-      text,
+      origin: rumor.origin,
+      label: this.origins.label(origin, rumor.id),
+      text: rumor.text,
       firstSeenAt: at,
       receivedAt: this.names.map(() => undefined),
       reachedCount: 0,
@@ -120,7 +130,7 @@ function explanationLines(text: string, columns: number): Line[] {
 function rumorLine(row: RumorRow, board: DeliveryBoard, captions: BoardCaptions, now: number, columns: Columns): Line {
   const total = board.names.length;
   const label = span(
-    ` ${fitToWidth(`${row.origin}:${row.id} ${row.text}`, columns.label)} `,
+    ` ${fitToWidth(`${row.label} ${row.text}`, columns.label)} `,
     row.completedAt === undefined ? 'plain' : 'dim',
   );
   const reach = span(

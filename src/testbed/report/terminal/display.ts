@@ -61,7 +61,7 @@ export function plainDisplay({ names }: DeliveryBoard, clock: () => number, out:
   return {
     explain: (sentence) => line(`-- ${sentence}`),
     onDelivery: (node, row) => {
-      const name = `${row.origin}:${row.id}`;
+      const name = row.label;
       if (row.reachedCount === 1) line(`${name} "${row.text}"`);
       const side = sides && names.flatMap((_, other) => (sides?.[other] === sides?.[node] ? [other] : []));
       if (row.completedAt !== undefined)

@@ -7,9 +7,10 @@
 
 import type { Node } from '../../../core/node.js';
 import { textOf } from '../../../core/protocol/content.js';
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { isRumor, isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
 import { formatCount } from '../../../text/format.js';
-import { formatOrigin } from '../../../text/origin.js';
+import { OriginFormatter } from '../../../text/origin.js';
 import { decode } from '../../../wire/codec.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
@@ -527,10 +528,11 @@ function formatRequirement(requirement: TrafficRequirement): string {
 function describePacket(bytes: Uint8Array): string {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || (!isRumor(packet) && !isStatusPacket(packet))) return describeDatagram(bytes);
-  if (isRumor(packet)) return `rumor ${formatOrigin(packet.origin)} ${packet.id} “${textOf(packet)}”`;
+  if (isRumor(packet)) return `rumor ${nodeNameOf(packet.origin)} ${packet.id} “${textOf(packet)}”`;
   const { want } = statusOf(packet);
   if (want.length === 0) return 'status: no rumors';
-  return `status: next ID ${want.map(({ identifier, nextId }) => `${formatOrigin(identifier)} ${nextId}`).join(', ')}`;
+  const origins = new OriginFormatter(want.map(({ identifier }) => identifier));
+  return `status: next ID ${want.map(({ identifier, nextId }) => `${origins.format(identifier)} ${nextId}`).join(', ')}`;
 }
 
 /** Protobuf fields with this number or higher are Peerster extensions. */

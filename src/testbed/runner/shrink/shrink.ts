@@ -282,7 +282,7 @@ function formatSpread(network: ScenarioRunner, at: number, happened: string): st
   if (rumor === undefined || replicas.length === 0 || replicas.length === names.length) return '';
   if (replicas.length === 1 && replicas[0] === nodeNameOf(rumor.origin))
     return `before ${mentionsNode(happened, nodeNameOf(rumor.origin)) ? 'it' : nodeNameOf(rumor.origin)} had sent the message to any peer`;
-  return `when only ${formatNames(replicas)} had message ${rumor.id} from ${nodeNameOf(rumor.origin)}`;
+  return `when only ${formatNames(replicas)} had message ${rumor.id} from ${network.recorder.origins.format(rumor.origin)}`;
 }
 
 /** Reports whether the node is the subject of a clause such as `n3 left` or `0.2 s after n3 published a message`. */

@@ -157,7 +157,7 @@ export class Trace {
   constructor(
     private readonly engine: Engine,
     faults: ActiveFaults,
-    private readonly recorder: Pick<Recorder, 'startedAt'>,
+    private readonly recorder: Pick<Recorder, 'startedAt' | 'origins'>,
   ) {
     for (const fault of faults.list()) if (!fault.isBase) this.recordFault(fault.id, fault);
     faults.onChange((id) =>
@@ -214,8 +214,10 @@ export class Trace {
   recordDelivery({ at, sequence }: Stamp, node: number, received: NodeMessage): void {
     const { kind, origin, destination, gap } = received;
     const name = this.nameOf(node);
-    if (gap !== undefined)
-      return this.recordNote({ at, sequence }, 'gap', node, `messages ${gap.firstId} to ${gap.lastId} of ${origin}`);
+    if (gap !== undefined) {
+      const skipped = `messages ${gap.firstId} to ${gap.lastId} of ${this.recorder.origins.format(originOf(received))}`;
+      return this.recordNote({ at, sequence }, 'gap', node, skipped);
+    }
     const isPrivate = kind === MessageKind.MESSAGE_KIND_PRIVATE;
     if (!isPrivate && kind !== MessageKind.MESSAGE_KIND_RUMOR && kind !== MessageKind.MESSAGE_KIND_SIMPLE) return;
     // The log of a node also contains the private messages that the node has sent.

@@ -10,7 +10,7 @@ import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { hasUnsavedRumors } from '../../../node/control/version-vector.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
-import { formatOrigin, originOf, splitOrigin, validateEpoch } from '../../../text/origin.js';
+import { type OriginFormatter, originOf, splitOrigin, validateEpoch } from '../../../text/origin.js';
 import {
   type DeliveryObstacle,
   DeliveryObstacleFinder,
@@ -249,7 +249,7 @@ const MAX_REPLICAS = 10;
 export function explainNetwork(hosted: HostedNetwork, settlement: Settlement): api.ExplainResponse {
   const { missing, total, totalAtLiveNodes } = findMissingRumors(hosted.network, MAX_LISTED);
   const messages = toMessages(hosted, missing);
-  const rumors = total === 0 ? 'every node has every rumor' : formatMissing(messages, total);
+  const rumors = total === 0 ? 'every node has every rumor' : formatMissing(hosted, messages, total);
   const unsettled = settlement.describe();
   return {
     converged: totalAtLiveNodes === 0 && unsettled === undefined,
@@ -271,19 +271,19 @@ export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api
   if (hasRumor(network, node, origin, id))
     return {
       converged: true,
-      description: `${name} has rumor ${id} from ${formatOrigin(origin)}`,
+      description: `${name} has rumor ${id} from ${network.recorder.origins.format(origin)}`,
       missing: [],
       missingRangeCount: 0n,
       deliveries: [],
     };
   const isStored = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
   const lastKnown = highestStoredId(engine, origin);
-  const noReplica = `no running node has rumor ${id} from ${formatOrigin(origin)}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
+  const noReplica = `no running node has rumor ${id} from ${network.recorder.origins.format(origin)}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
   const messages = toMessages(hosted, [{ node, origin, first, last: id }]);
   return {
     converged: false,
-    description: isStored ? formatMissing(messages, 1) : noReplica,
+    description: isStored ? formatMissing(hosted, messages, 1) : noReplica,
     missing: messages,
     missingRangeCount: 1n,
     deliveries: [],
@@ -337,19 +337,27 @@ interface Group {
 }
 
 /** Formats one line per group of nodes. `total` is the number of entries before `missing` was truncated. */
-function formatMissing(missing: readonly api.MissingRumors[], total: number): string {
-  const byRumors = merge(missing.map(toGroup), ({ rumors, reasons }) => JSON.stringify([rumors, ...reasons.keys()]));
+function formatMissing({ network }: HostedNetwork, missing: readonly api.MissingRumors[], total: number): string {
+  const entries = missing.map((each) => toGroup(each, network.recorder.origins));
+  const byRumors = merge(entries, ({ rumors, reasons }) => JSON.stringify([rumors, ...reasons.keys()]));
   const groups = merge(byRumors, ({ nodes, reasons }) => JSON.stringify([nodes, ...reasons.keys()]));
   const omitted = total - missing.length;
   const rest = [...(groups.length > MAX_LINES ? ['and so on'] : []), ...(omitted > 0 ? [`and ${omitted} more`] : [])];
   return [...groups.slice(0, MAX_LINES).map(formatGroup), ...rest].join('\n');
 }
 
-function toGroup({ node, origin, epoch, firstId, lastId, obstacles }: api.MissingRumors): Group {
+function toGroup(
+  { node, origin, epoch, firstId, lastId, obstacles }: api.MissingRumors,
+  origins: OriginFormatter,
+): Group {
   const reasons = new Map<string, string[]>();
   for (const { kind, faultId, description } of obstacles)
     reasons.set(`${kind} ${faultId}`, [...(reasons.get(`${kind} ${faultId}`) ?? []), description]);
-  return { nodes: [node], rumors: [formatRumors(originOf({ origin, epoch }), firstId, lastId)], reasons };
+  return {
+    nodes: [node],
+    rumors: [formatRumors(origins.format(originOf({ origin, epoch })), firstId, lastId)],
+    reasons,
+  };
 }
 
 /** Merges groups that have the same key, preserving the order of first occurrence. */

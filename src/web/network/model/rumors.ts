@@ -2,9 +2,8 @@
 // events the UI did not see, the data comes from ListRumors and GetRumor.
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
-import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { originOf } from '../../../text/origin.js';
+import { OriginFormatter, originOf } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
 import type { NodeLifecycleState, NodeTable } from './changes.js';
 
@@ -40,6 +39,7 @@ export class TrackedRumor {
   constructor(
     readonly origin: string,
     readonly id: number,
+    private readonly origins = new OriginFormatter(),
   ) {}
 
   get key(): string {
@@ -48,7 +48,7 @@ export class TrackedRumor {
 
   /** The message ID as the terminal displays it, for example `n1:3`. */
   get label(): string {
-    return `${nodeNameOf(this.origin)}:${this.id}`;
+    return this.origins.label(this.origin, this.id);
   }
 
   /** Records that a node received the rumor. `from` is the sender, or -1 if the node published the rumor. */
@@ -123,6 +123,7 @@ export class RumorTracker {
   /** Key of a rumor that is exempt from eviction because the user has selected it. */
   pinnedKey: string | undefined;
   private readonly byKey = new Map<string, TrackedRumor>();
+  private readonly origins = new OriginFormatter();
   private sorted: readonly TrackedRumor[] | undefined;
 
   /** All retained rumors, sorted by publication time with the newest first. */
@@ -199,7 +200,8 @@ export class RumorTracker {
     const known = this.byKey.get(key);
     if (known !== undefined) return known;
     if (this.byKey.size >= MAX_RETAINED_RUMORS) this.evict();
-    const record = new TrackedRumor(origin, id);
+    this.origins.add(origin);
+    const record = new TrackedRumor(origin, id, this.origins);
     this.needsFetch = true;
     this.sorted = undefined;
     this.byKey.set(key, record);
