@@ -130,7 +130,7 @@ test('a run on the server has the same digest as "peerster network run"', async 
   const scenario = parseNetworkFile(value, file);
   await networks.advance({ duration: toDuration(scenario.warmUp + latestEndTimeMs(scenario)) });
   const { digest } = await networks.getReport({});
-  expect(digest).toBe(digests[file]);
+  expect(digest).toBe(digests[`default/${file}`]);
   await networks.crashNodes({ nodes: { all: true, count: 1 } });
   expect((await networks.getReport({})).digest).not.toBe(digest);
 });
