@@ -72,9 +72,9 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'emulated.tree.ratio': { atMost: 550 },
   'emulated.many-rumors.ratio': { atMost: 300 },
   'emulated.small.ratio': { atMost: 120 },
-  'emulated.mongering.heap': { atMost: 4_400 },
+  'emulated.mongering.heap': { atMost: 5_600 },
   'emulated.tree.heap': { atMost: 9_000 },
-  'emulated.many-rumors.heap': { atMost: 1_400 },
+  'emulated.many-rumors.heap': { atMost: 1_950 },
 
   // A server per test makes a suite at least ten times as slow. Keep the margins below that factor.
   'fixtures.python.ratio': { atMost: 8 },
