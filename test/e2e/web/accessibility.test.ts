@@ -178,7 +178,7 @@ function testAccessibility(viewport: Viewport): void {
 }
 
 const BIDI_NAME = 'evil\u202egnp.exe';
-const LONG_NAME = 'x'.repeat(250);
+const LONG_NAME = 'x'.repeat(238);
 const NETWORK = `net\u202e ${'n'.repeat(200)}`;
 
 async function createNetwork(url: string): Promise<void> {
