@@ -133,7 +133,7 @@ export class HostedNetwork {
         if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
       },
     });
-    this.nodeRoutes = new NodeRoutes(engine, this.commands);
+    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.course);
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);
@@ -192,6 +192,7 @@ class NodeRoutes {
   constructor(
     private readonly engine: Engine,
     private readonly commands: CommandHistory,
+    private readonly isCourse: boolean,
   ) {
     // End a node's calls when the node stops, as would happen if it were a separate process.
     this.stopObserving = engine.observe({
@@ -265,9 +266,7 @@ class NodeRoutes {
   ): NodeRoute {
     return new LocalNodeRoute(closing, (shutdownSignal) =>
       createNodeMethods(
-        recordCommands(name, this.commands, this.network.scenario.course, (onPublish) =>
-          create(shutdownSignal, onPublish),
-        ),
+        recordCommands(name, this.commands, this.isCourse, (onPublish) => create(shutdownSignal, onPublish)),
         shutdownSignal,
       ),
     );
