@@ -54,7 +54,8 @@ export function mapStrategies(scenario: Scenario, toPath: (written: string) => s
 export function checkSettingsWithoutStrategy(scenario: Scenario): void {
   // Allow unused settings, because a flag can run the same file with a different strategy.
   if (scenario.strategy !== undefined) return;
-  for (const settings of settingsWithoutStrategy(scenario)) checkSettingsAffectStrategy(settings, strategyOf(scenario));
+  const strategy = strategyOf(scenario);
+  for (const settings of settingsWithoutStrategy(scenario)) checkSettingsAffectStrategy(settings, strategy);
 }
 
 /** Returns the settings of all nodes that either have no explicit strategy or use only custom strategies. */

@@ -181,8 +181,9 @@ function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
 }
 
 function* unusedSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const strategy = strategyOf(scenario);
   for (const each of settingsWithoutStrategy(scenario))
-    yield* catchProblems(each, () => checkSettingsAffectStrategy(each, strategyOf(scenario)));
+    yield* catchProblems(each, () => checkSettingsAffectStrategy(each, strategy));
 }
 
 /** Maximum number of invalid node names that are reported. A generated list can have a million invalid names. */
