@@ -14,8 +14,8 @@ const bob = await EmbeddedNode.open({
 });
 
 // Downloads need routes in both directions. A node learns a route from the other node's messages.
-await Promise.all([alice.send('hello from alice'), bob.send('hello from bob')]);
-await Promise.all([alice.awaitRumors({ bob: 1 }), bob.awaitRumors({ alice: 1 })]);
+await bob.awaitMessage(await alice.send('hello from alice'));
+await alice.awaitMessage(await bob.send('hello from bob'));
 
 await alice.files.shareBytes('song.txt', Buffer.from('la '.repeat(100_000)));
 for await (const { fileName, metahash, node } of bob.search(['song'], { budget: 2 })) {

@@ -239,8 +239,8 @@ func (n *Node) Routes(ctx context.Context) ([]*pb.Route, error) {
 	})
 }
 
-// VersionVector maps each origin to the highest ID up to which a node has every rumor from that origin. In a cluster,
-// the IDs refer to the latest epoch that the node has seen. Use [Node.AwaitMessage] across restarts of an origin.
+// VersionVector maps each origin to the highest ID up to which a node has every rumor from that origin.
+// It covers one epoch per origin. A node reports the latest epoch that it has seen. For waits, see [Node.AwaitRumors].
 type VersionVector map[string]uint32
 
 // VersionVector returns the node's current version vector.
@@ -250,6 +250,10 @@ func (n *Node) VersionVector(ctx context.Context) (VersionVector, error) {
 }
 
 // AwaitRumors waits until the node has every rumor that vector covers. An emulated network advances during the call.
+//
+// In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
+// name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
+// run, even with a data directory. To wait for a specific message, use [Node.AwaitMessage].
 //
 // AwaitRumors fails with reason TIMED_OUT after 10 seconds of network time, or as set by [WithTimeout]. The error lists
 // the missing origins and IDs. An empty vector is an INVALID_REQUEST error.

@@ -119,7 +119,10 @@ func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) 
 
 // SendBatch publishes 1 to 1,000 rumors in one call, in order and with consecutive IDs. The node accepts either all of
 // them or none. The payloads must fit in 4 MiB in total, and the options apply to the batch as a whole. To wait for the
-// batch at another node, pass the response's Origin and LastId to [Node.AwaitRumors].
+// batch at another node, pass its last message to [Node.AwaitMessage]:
+//
+//	last := &peersterv1.SendMessageResponse{Origin: batch.Origin, Epoch: batch.Epoch, Id: batch.LastId}
+//	err = other.AwaitMessage(ctx, last)
 //
 // SendBatch fails like [Node.Send], and with reason INVALID_REQUEST if the batch is empty, is too long or has a
 // destination. If the node rejects a payload, Metadata["index"] is the index of that payload.

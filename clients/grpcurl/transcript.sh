@@ -89,14 +89,16 @@ step_2_add_a_peer() {
 
 steps_3_and_4_send_watch_resume() {
   watch first n5
-  assert_matches 3 "$(node n1 SendMessage '{"text": "hello"}')" '"origin":"n1","id":1,'
-  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 1}]}' >/dev/null
+  sent=$(node n1 SendMessage '{"text": "hello"}')
+  n1_epoch=$(field epoch "$sent")
+  assert_matches 3 "$sent" '"origin":"n1","id":1,'
+  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "epoch": "'"$n1_epoch"'", "lastId": 1}]}' >/dev/null
   await_output first '"text": "hello"'
   kill $!
   # Resume from the last token that the watch received.
   token=$(field resumeToken "$(one_line <"$DIR/first")")
   assert_matches 4 "$(node n1 SendMessage '{"text": "while cut"}')" '"id":2,'
-  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 2}]}' >/dev/null
+  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "epoch": "'"$n1_epoch"'", "lastId": 2}]}' >/dev/null
   watch second n5 '{"resumeToken": "'"$token"'"}'
   await_output second '"text": "while cut"'
   assert_equal 4 "$(grep -c '"text"' "$DIR/second")" 1
@@ -168,9 +170,11 @@ steps_13_and_14_partition() {
   assert_matches 13 "$response" '"id":"cut"'
   assert_equal 13 "$(count '"id"' "$response")" 1
   assert_matches 14 "$(node n1 SendMessage '{"text": "left"}')" '"id":3,'
-  assert_matches 14 "$(node n5 SendMessage '{"text": "right"}')" '"id":2,'
-  run_until_delivered '["n1..n2"]' '{"origin": "n1", "lastId": 3}'
-  run_until_delivered '["n3..n5"]' '{"origin": "n5", "lastId": 2}'
+  sent=$(node n5 SendMessage '{"text": "right"}')
+  n5_epoch=$(field epoch "$sent")
+  assert_matches 14 "$sent" '"id":2,'
+  run_until_delivered '["n1..n2"]' '{"origin": "n1", "epoch": "'"$n1_epoch"'", "lastId": 3}'
+  run_until_delivered '["n3..n5"]' '{"origin": "n5", "epoch": "'"$n5_epoch"'", "lastId": 2}'
   network Advance '{"duration": "0.5s"}' >/dev/null
   assert_equal 14 "$(vector "$(node n3 GetVersionVector)")" 'n1 2 n5 2'
 }
@@ -203,9 +207,9 @@ steps_18_to_20_crash_and_restart() {
   assert_matches 19 "$(node n4 GetNode)" 'Code: Unavailable' '"reason":"CLOSED"'
   assert_matches 19 "$(network ListNodes)" '"name":"n4","state":"NODE_STATE_DOWN"'
   assert_matches 19 "$(node n1 SendMessage '{"text": "without n4"}')" '"id":4,'
-  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 4}]}' >/dev/null
+  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "epoch": "'"$n1_epoch"'", "lastId": 4}]}' >/dev/null
   network RestartNodes '{"nodes": {"names": ["n4"]}, "memory": "NODE_MEMORY_LOST"}' >/dev/null
-  node n4 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 4}, {"origin": "n5", "lastId": 2}]}' >/dev/null
+  node n4 AwaitRumors '{"versionVector": [{"origin": "n1", "epoch": "'"$n1_epoch"'", "lastId": 4}, {"origin": "n5", "epoch": "'"$n5_epoch"'", "lastId": 2}]}' >/dev/null
   # The restarted node has a new log, so the watch starts from the beginning. A client must drop the messages that it
   # has already received (IDs up to 3 from n1 and up to 2 from n5).
   watch again n4 '{"resumeToken": "'"$token"'"}'

@@ -347,8 +347,9 @@ export class EmbeddedNode implements AsyncDisposable {
   /**
    * Waits until the node has every rumor that a version vector covers.
    *
-   * @param vector - The last required ID of each origin, for example `{ alice: 3 }`. In a cluster, the IDs refer to
-   *   the latest epoch that this node has seen. Use `awaitMessage` if the origin may have restarted.
+   * @param vector - The last required ID of each origin, for example `{ alice: 3 }`. A name refers to the latest epoch
+   *   that this node has seen, so the wait can match a message from an earlier run, even with a data directory. To wait
+   *   for a specific message, use `awaitMessage`.
    * @throws {PeersterError} `TIMED_OUT` (`metadata.missing` lists the missing IDs) or `CLOSED`.
    */
   awaitRumors(

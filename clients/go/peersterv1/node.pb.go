@@ -990,8 +990,8 @@ type VersionVectorEntry struct {
 	// missing.
 	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-	// per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
-	// entry refers to the origin's latest known epoch.
+	// per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
+	// meaning of a request that omits the epoch.
 	Epoch         *string `protobuf:"bytes,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2270,7 +2270,8 @@ type BatchSendMessagesResponse struct {
 	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
 	// The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode.
 	FirstId uint32 `protobuf:"varint,2,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
-	// The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode.
+	// The ID of the last rumor. Pass it to AwaitRumors with `origin` and `epoch` to wait for the whole batch.
+	// Always 0 in simple mode.
 	LastId uint32 `protobuf:"varint,3,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages.
 	ResumeToken string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`

@@ -393,7 +393,13 @@ type NodeServiceClient interface {
 	GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error)
 	// Waits until the node has received all rumors up to the given version vector.
 	//
-	// To wait for a specific message, pass the origin and the ID that SendMessage returned.
+	// To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
+	// each epoch, so the meaning of an entry without an epoch depends on the server:
+	//
+	//   - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+	//     origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+	//   - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+	//     message from an earlier run of the origin, even if the origin has a data directory.
 	//
 	// Errors:
 	//
@@ -1067,7 +1073,13 @@ type NodeServiceServer interface {
 	GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error)
 	// Waits until the node has received all rumors up to the given version vector.
 	//
-	// To wait for a specific message, pass the origin and the ID that SendMessage returned.
+	// To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
+	// each epoch, so the meaning of an entry without an epoch depends on the server:
+	//
+	//   - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+	//     origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+	//   - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+	//     message from an earlier run of the origin, even if the origin has a data directory.
 	//
 	// Errors:
 	//

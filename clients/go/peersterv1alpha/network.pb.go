@@ -5486,7 +5486,7 @@ type DeliveredCondition struct {
 	// Optional. The nodes that must receive the rumors. If unset, all running nodes must receive them.
 	Nodes *NodeSelection `protobuf:"bytes,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	// Required. The rumors to wait for. For each entry, the nodes must have every rumor from `origin` up to `last_id`,
-	// which must be at least 1.
+	// which must be at least 1. An entry without an epoch refers to the epoch in which `origin` last published a message.
 	VersionVector []*peersterv1.VersionVectorEntry `protobuf:"bytes,2,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8584,7 +8584,7 @@ type RumorAtNode struct {
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Required. The name of the node that is expected to receive the rumor.
 	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	// Optional. The epoch of the rumor. The default is the origin's latest epoch.
+	// Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9497,7 +9497,7 @@ type GetRumorRequest struct {
 	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned.
 	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Optional. The epoch of the rumor. The default is the origin's latest epoch.
+	// Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message.
 	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

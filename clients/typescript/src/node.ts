@@ -459,6 +459,10 @@ export class Node implements AsyncDisposable {
   /**
    * Waits until the node has every rumor that a version vector covers.
    *
+   * In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
+   * name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
+   * run, even with a data directory. To wait for a specific message, use {@link Node.awaitMessage}.
+   *
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
    * @returns The node's version vector entries for the requested origins.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms). `metadata.missing` lists the missing IDs.

@@ -3,8 +3,8 @@
 import type { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
 
 /**
- * Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`. In
- * a cluster, the IDs refer to the latest epoch that the node has seen. Use `awaitMessage` across restarts of an origin.
+ * Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`.
+ * It covers one epoch per origin. A node reports the latest epoch that it has seen. For waits, see `Node.awaitRumors`.
  */
 export type VersionVector = Readonly<Record<string, number>>;
 

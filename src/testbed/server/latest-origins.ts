@@ -1,20 +1,32 @@
 // Tracks the epoch in which each node of a cluster has published most recently, for requests that omit the epoch.
 
-import { joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
+import { hasEpoch, joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import { validateEpoch } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
 
 /** The origin under which each node of a cluster has published most recently. */
 export class LatestOrigins {
   private readonly byName = new Map<string, string>();
+  /** Every origin that has published. A restarted node reports the publications in its stored log again. */
+  private readonly known = new Set<string>();
+  private readonly listeners = new Set<(name: string) => void>();
 
   constructor(engine: Engine) {
     engine.observe({
       onAccepted: (_at, _node, origin, id, from) => {
         const isPublication = id > 0 && from < 0;
-        if (isPublication && nodeNameOf(origin) !== origin) this.byName.set(nodeNameOf(origin), origin);
+        if (!isPublication || !hasEpoch(origin) || this.known.has(origin)) return;
+        this.known.add(origin);
+        this.byName.set(nodeNameOf(origin), origin);
+        for (const listener of this.listeners) listener(nodeNameOf(origin));
       },
     });
+  }
+
+  /** Calls `listener` whenever a node first publishes in an epoch. Returns a function that removes the listener. */
+  onChange(listener: (name: string) => void): () => void {
+    this.listeners.add(listener);
+    return () => void this.listeners.delete(listener);
   }
 
   /**

@@ -70,6 +70,7 @@ import {
 import { advance, awaitConverged, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
+import { withRumorWaits } from './rumor-waits.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { toTimelineCommand } from './timeline-command.js';
 import { watchNetwork } from './watch-network.js';
@@ -415,9 +416,10 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
     return withExplanations(hosted, undefined, hosted.allNodes);
   }
   const { hosted, node } = findNode(networks, call);
-  return withLastingPolls(hosted, node, () =>
-    withTracedSends(hosted, node, withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node))),
-  );
+  return withLastingPolls(hosted, node, () => {
+    const explained = withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node));
+    return withRumorWaits(hosted, withTracedSends(hosted, node, explained));
+  });
 }
 
 function isForAllNodes({ metadata }: CallContext): boolean {

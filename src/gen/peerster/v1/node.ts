@@ -826,8 +826,8 @@ export interface VersionVectorEntry {
   lastId: number;
   /**
    * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
-   * entry refers to the origin's latest known epoch.
+   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
+   * meaning of a request that omits the epoch.
    */
   epoch?: string | undefined;
 }
@@ -1158,7 +1158,10 @@ export interface BatchSendMessagesResponse {
   origin: string;
   /** The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode. */
   firstId: number;
-  /** The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode. */
+  /**
+   * The ID of the last rumor. Pass it to AwaitRumors with `origin` and `epoch` to wait for the whole batch.
+   * Always 0 in simple mode.
+   */
   lastId: number;
   /** An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
@@ -12859,7 +12862,13 @@ export const NodeServiceDefinition = {
     /**
      * Waits until the node has received all rumors up to the given version vector.
      *
-     * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+     * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
+     * each epoch, so the meaning of an entry without an epoch depends on the server:
+     *
+     * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+     *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+     * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+     *   message from an earlier run of the origin, even if the origin has a data directory.
      *
      * Errors:
      *
@@ -13317,7 +13326,13 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
+   * each epoch, so the meaning of an entry without an epoch depends on the server:
+   *
+   * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+   *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+   * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+   *   message from an earlier run of the origin, even if the origin has a data directory.
    *
    * Errors:
    *
@@ -13759,7 +13774,13 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
+   * each epoch, so the meaning of an entry without an epoch depends on the server:
+   *
+   * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+   *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+   * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+   *   message from an earlier run of the origin, even if the origin has a data directory.
    *
    * Errors:
    *

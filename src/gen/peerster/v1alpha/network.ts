@@ -1821,7 +1821,7 @@ export interface DeliveredCondition {
     | undefined;
   /**
    * Required. The rumors to wait for. For each entry, the nodes must have every rumor from `origin` up to `last_id`,
-   * which must be at least 1.
+   * which must be at least 1. An entry without an epoch refers to the epoch in which `origin` last published a message.
    */
   versionVector: VersionVectorEntry[];
 }
@@ -2433,7 +2433,7 @@ export interface RumorAtNode {
   id: number;
   /** Required. The name of the node that is expected to receive the rumor. */
   node: string;
-  /** Optional. The epoch of the rumor. The default is the origin's latest epoch. */
+  /** Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message. */
   epoch?: string | undefined;
 }
 
@@ -2622,7 +2622,7 @@ export interface GetRumorRequest {
   pageSize: number;
   /** Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned. */
   pageToken: string;
-  /** Optional. The epoch of the rumor. The default is the origin's latest epoch. */
+  /** Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message. */
   epoch?: string | undefined;
 }
 

@@ -31,7 +31,7 @@ import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { resolveNodeIndex } from '../select-nodes.js';
 import { Settlement } from '../settlement.js';
 import { findPendingRumor, reportStalls } from '../stalled-watch.js';
-import { explainNetwork, explainRumor } from './run-until.js';
+import { explainNetwork, explainRumor, waitForPublications } from './run-until.js';
 
 /** Maximum number of private messages, and of downloads, in a response. The most recent ones are listed. */
 const MAX_LISTED = 20;
@@ -49,6 +49,7 @@ const endedDownloads = new WeakMap<TracedDownload, readonly api.Delivery[]>();
 export const explain: NetworkHandler<'explain'> = async (hosted, { rumor, privateMessage, download }, call) => {
   if ([rumor, privateMessage, download].filter((subject) => subject !== undefined).length > 1)
     throw invalidRequest('specify at most one of "rumor", "private_message" and "download"');
+  if (rumor !== undefined && !hosted.engine.time.isVirtual) await waitForPublications(hosted, [rumor], call.signal);
   if (rumor !== undefined) return explainRumor(hosted, rumor);
   if (privateMessage !== undefined) return explainMessages(hosted, privateMessage, call);
   if (download !== undefined) return explainDownloads(hosted, download, call);

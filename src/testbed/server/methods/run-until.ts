@@ -51,6 +51,8 @@ export const advance: NetworkHandler<'advance'> = async (hosted, { duration }, {
 export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { signal }) => {
   const timeoutMs = request.timeout === undefined ? DEFAULT_TIMEOUT_MS : toMilliseconds(request.timeout, 'timeout');
   const { condition } = request;
+  if (condition?.$case === 'delivered' && !hosted.engine.time.isVirtual)
+    await waitForPublications(hosted, condition.value.versionVector, signal);
   const isMet = await (condition?.$case === 'converged'
     ? waitUntilConverged(hosted, new Settlement(hosted), timeoutMs, signal)
     : wait(hosted, conditionOf(hosted, condition), timeoutMs, signal));
@@ -178,7 +180,9 @@ function vectorCondition(
     if (versionVector.some((each) => engine.nextId(node, latestOrigins.resolve(each)) <= each.lastId)) return false;
     const saving =
       engine.state(node) === 'up' && engine.hasSavedLog?.(node) === false ? engine.node?.(node) : undefined;
-    return saving === undefined || !hasUnsavedRumors(saving, versionVector);
+    if (saving === undefined) return true;
+    const resolved = versionVector.map((each) => ({ ...each, ...splitOrigin(latestOrigins.resolve(each)) }));
+    return !hasUnsavedRumors(saving, resolved);
   };
   return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
@@ -202,13 +206,16 @@ const [MIN_REPORT_TIMEOUT_MS, MAX_REPORT_TIMEOUT_MS] = [1_000, 5_000];
  * convergence check does not miss a message that was just published. Nodes that do not respond in time are skipped,
  * because their processes may hang.
  */
-async function waitForReportedVectors(engine: Engine, timeoutMs: number, signal: AbortSignal): Promise<void> {
+async function waitForReportedVectors(
+  engine: Engine,
+  timeoutMs: number,
+  signal: AbortSignal,
+  nodes: Iterable<number> = engine.names.keys(),
+): Promise<void> {
   // Emulated nodes run in this process, so their version vectors are always current. Creating a `NodeControl` for each
   // of them would only waste memory.
   if (engine.time.isVirtual) return;
-  const remoteNodes = [...engine.names.keys()].filter(
-    (node) => engine.state(node) === 'up' && engine.control(node) === undefined,
-  );
+  const remoteNodes = [...nodes].filter((node) => engine.state(node) === 'up' && engine.control(node) === undefined);
   if (remoteNodes.length === 0) return;
   const until = AbortSignal.any([
     signal,
@@ -223,6 +230,22 @@ async function waitForReportedVectors(engine: Engine, timeoutMs: number, signal:
         engine.state(node) !== 'up' || origins.every((each) => engine.nextId(node, originOf(each)) > each.lastId),
     );
   await engine.time.until(isReported, MAX_REPORT_TIMEOUT_MS, signal);
+}
+
+/**
+ * Waits until an engine that runs in real time has reported the publications of the restarted nodes that a request names
+ * without an epoch. The response to a send can arrive before that report.
+ */
+export async function waitForPublications(
+  { engine, crashTimes }: HostedNetwork,
+  entries: readonly Pick<VersionVectorEntry, 'origin' | 'epoch'>[],
+  signal: AbortSignal,
+): Promise<void> {
+  const named = new Set(entries.flatMap(({ origin, epoch }) => (epoch ? [] : (engine.find(origin) ?? []))));
+  const restarted = [...named].filter((node) => crashTimes.has(node));
+  // A node in this process reports its new messages when its version vector is read.
+  for (const node of restarted) engine.vector(node);
+  await waitForReportedVectors(engine, MIN_REPORT_TIMEOUT_MS, signal, restarted);
 }
 
 async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly VersionVectorEntry[]> {

@@ -434,9 +434,12 @@ class Node:
     async def await_rumors(self, version_vector: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
         """Waits until the node has every rumor in a version vector. An emulated network runs during the wait.
 
+        In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
+        name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
+        run, even with a data directory. To wait for a specific message, use ``await_message``.
+
         Args:
-            version_vector: The highest required ID for each origin, for example ``{"alice": 3}``. In a cluster, the
-                IDs refer to the latest epoch that this node has seen. Use ``await_message`` across restarts.
+            version_vector: The highest required ID for each origin, for example ``{"alice": 3}``.
             timeout: Maximum time to wait, in seconds.
 
         Returns:

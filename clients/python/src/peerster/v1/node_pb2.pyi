@@ -613,8 +613,8 @@ class VersionVectorEntry(google.protobuf.message.Message):
     """
     epoch: builtins.str
     """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-    per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
-    entry refers to the origin's latest known epoch.
+    per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
+    meaning of a request that omits the epoch.
     """
     def __init__(
         self,
@@ -1247,7 +1247,9 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
     first_id: builtins.int
     """The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode."""
     last_id: builtins.int
-    """The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode."""
+    """The ID of the last rumor. Pass it to AwaitRumors with `origin` and `epoch` to wait for the whole batch.
+    Always 0 in simple mode.
+    """
     resume_token: builtins.str
     """An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages."""
     epoch: builtins.str

@@ -2727,7 +2727,7 @@ class DeliveredCondition(google.protobuf.message.Message):
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.VersionVectorEntry]:
         """Required. The rumors to wait for. For each entry, the nodes must have every rumor from `origin` up to `last_id`,
-        which must be at least 1.
+        which must be at least 1. An entry without an epoch refers to the epoch in which `origin` last published a message.
         """
 
     def __init__(
@@ -4029,7 +4029,7 @@ class RumorAtNode(google.protobuf.message.Message):
     node: builtins.str
     """Required. The name of the node that is expected to receive the rumor."""
     epoch: builtins.str
-    """Optional. The epoch of the rumor. The default is the origin's latest epoch."""
+    """Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message."""
     def __init__(
         self,
         *,
@@ -4460,7 +4460,7 @@ class GetRumorRequest(google.protobuf.message.Message):
     page_token: builtins.str
     """Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned."""
     epoch: builtins.str
-    """Optional. The epoch of the rumor. The default is the origin's latest epoch."""
+    """Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message."""
     def __init__(
         self,
         *,

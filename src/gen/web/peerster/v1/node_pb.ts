@@ -238,8 +238,8 @@ export type VersionVectorEntry = Message<"peerster.v1.VersionVectorEntry"> & {
 
   /**
    * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
-   * entry refers to the origin's latest known epoch.
+   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
+   * meaning of a request that omits the epoch.
    *
    * @generated from field: optional string epoch = 3;
    */
@@ -1013,7 +1013,8 @@ export type BatchSendMessagesResponse = Message<"peerster.v1.BatchSendMessagesRe
   firstId: number;
 
   /**
-   * The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode.
+   * The ID of the last rumor. Pass it to AwaitRumors with `origin` and `epoch` to wait for the whole batch.
+   * Always 0 in simple mode.
    *
    * @generated from field: uint32 last_id = 3;
    */
@@ -4448,7 +4449,13 @@ export const NodeService: GenService<{
   /**
    * Waits until the node has received all rumors up to the given version vector.
    *
-   * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+   * To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. IDs start at 1 in
+   * each epoch, so the meaning of an entry without an epoch depends on the server:
+   *
+   * - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+   *   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+   * - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+   *   message from an earlier run of the origin, even if the origin has a data directory.
    *
    * Errors:
    *

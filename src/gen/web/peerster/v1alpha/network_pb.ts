@@ -2657,7 +2657,7 @@ export type DeliveredCondition = Message<"peerster.v1alpha.DeliveredCondition"> 
 
   /**
    * Required. The rumors to wait for. For each entry, the nodes must have every rumor from `origin` up to `last_id`,
-   * which must be at least 1.
+   * which must be at least 1. An entry without an epoch refers to the epoch in which `origin` last published a message.
    *
    * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 2;
    */
@@ -4297,7 +4297,7 @@ export type RumorAtNode = Message<"peerster.v1alpha.RumorAtNode"> & {
   node: string;
 
   /**
-   * Optional. The epoch of the rumor. The default is the origin's latest epoch.
+   * Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message.
    *
    * @generated from field: optional string epoch = 10;
    */
@@ -4857,7 +4857,7 @@ export type GetRumorRequest = Message<"peerster.v1alpha.GetRumorRequest"> & {
   pageToken: string;
 
   /**
-   * Optional. The epoch of the rumor. The default is the origin's latest epoch.
+   * Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message.
    *
    * @generated from field: optional string epoch = 10;
    */

@@ -1,0 +1,71 @@
+// Applies the testbed's view of the whole network to the AwaitRumors calls on its nodes.
+//
+// A node resolves a name to the latest epoch that it has seen, which may belong to an earlier run of the publisher. The
+// server therefore adds the epoch to the request, and repeats the request if the name moves on to another epoch.
+
+import type { CallContext } from 'nice-grpc-common';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { toWaitOptions } from '../../api/methods/messages.js';
+import type { NodeRoute } from '../../api/node-route.js';
+import { AwaitRumorsRequest } from '../../gen/peerster/v1/node.js';
+import { splitOrigin } from '../../text/origin.js';
+import { roundToMicroseconds } from '../scenario/links/link-rule.js';
+import type { HostedNetwork } from './hosted-network.js';
+import { tryDecode } from './methods/explain.js';
+import { waitForPublications } from './methods/run-until.js';
+
+type Route = Pick<NodeRoute, 'call'>;
+type Forward = (request: AwaitRumorsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>;
+
+/** Wraps the route to a node so that a message from an earlier run of its publisher does not satisfy AwaitRumors. */
+export function withRumorWaits(hosted: HostedNetwork, route: Route): Route {
+  return {
+    call(path, bytes, call) {
+      const request = path.endsWith('/AwaitRumors') ? tryDecode(AwaitRumorsRequest, bytes as Uint8Array) : undefined;
+      if (request === undefined) return route.call(path, bytes, call);
+      return awaitRumors(hosted, request, call, (resolved, signal) =>
+        route.call(path, AwaitRumorsRequest.encode(resolved).finish(), { ...call, signal }),
+      );
+    },
+  };
+}
+
+async function* awaitRumors(hosted: HostedNetwork, request: AwaitRumorsRequest, call: CallContext, forward: Forward) {
+  const { time } = hosted.engine;
+  const end = time.now + toWaitOptions(request, call).timeout;
+  const remainingMs = (): number => Math.max(0, roundToMicroseconds(end - time.now));
+  if (!time.isVirtual) await waitForPublications(hosted, request.versionVector, call.signal);
+  let response: Uint8Array | undefined;
+  while (response === undefined) {
+    const timeout = request.timeout && toDuration(remainingMs());
+    response = await awaitLatestEpochs(hosted, { ...request, timeout }, call, forward);
+  }
+  yield response;
+}
+
+/** Returns the node's response, or undefined if a name in the request has moved on to another epoch in the meantime. */
+async function awaitLatestEpochs(
+  { latestOrigins }: HostedNetwork,
+  request: AwaitRumorsRequest,
+  call: CallContext,
+  forward: Forward,
+): Promise<Uint8Array | undefined> {
+  const versionVector = request.versionVector.map((each) =>
+    each.epoch ? each : { ...each, ...splitOrigin(latestOrigins.resolve(each)) },
+  );
+  const outdated = new AbortController();
+  const stopListening = latestOrigins.onChange((name) => {
+    if (request.versionVector.some(({ origin, epoch }) => origin === name && !epoch)) outdated.abort();
+  });
+  let response: Uint8Array | undefined;
+  try {
+    const signal = AbortSignal.any([call.signal, outdated.signal]);
+    for await (const bytes of forward({ ...request, versionVector }, signal)) response = bytes;
+  } catch (error) {
+    if (!outdated.signal.aborted) throw error;
+  } finally {
+    stopListening();
+  }
+  if (response === undefined) call.signal.throwIfAborted();
+  return outdated.signal.aborted ? undefined : response;
+}
