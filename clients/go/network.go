@@ -346,7 +346,8 @@ func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Dur
 // event loop.
 //
 // AwaitConverged fails with reason TIMED_OUT after 60 seconds of network time, or as set by [WithTimeout]. The error
-// describes what has not settled.
+// describes what has not settled. The reason is INVALID_STATE if nodes in the course mode have different messages under
+// one ID.
 func (n *Network) AwaitConverged(ctx context.Context, options ...TimeoutOption) error {
 	_, err := n.RPC.AwaitConverged(ctx, &npb.AwaitConvergedRequest{Network: n.name, Timeout: waitTimeout(networkWaitTimeout, options)})
 	return wrap(err)

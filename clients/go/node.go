@@ -256,7 +256,8 @@ func (n *Node) VersionVector(ctx context.Context) (VersionVector, error) {
 // run, even with a data directory. To wait for a specific message, use [Node.AwaitMessage].
 //
 // AwaitRumors fails with reason TIMED_OUT after 10 seconds of network time, or as set by [WithTimeout]. The error lists
-// the missing origins and IDs. An empty vector is an INVALID_REQUEST error.
+// the missing origins and IDs. An empty vector is an INVALID_REQUEST error. The reason is INVALID_STATE
+// if nodes of a network in the course mode have different messages under an awaited ID.
 func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, options ...TimeoutOption) error {
 	if len(vector) == 0 {
 		return invalidRequest(`the version vector is empty: name the rumors to wait for, for example VersionVector{"n1": 1}`)

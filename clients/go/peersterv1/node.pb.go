@@ -2538,8 +2538,9 @@ type ListMessagesResponse struct {
 	// An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
 	// continue without gaps or duplicates.
 	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	// A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
-	// this field, and only if `wait_timeout` expired. See NetworkService.Explain.
+	// A human-readable explanation of why matching private messages have not reached the node, and of reused IDs under
+	// which the node is missing a message. Only a network server sets this field, and only if `wait_timeout` expired.
+	// See NetworkService.Explain.
 	Explanation string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
 	// True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
 	// the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.

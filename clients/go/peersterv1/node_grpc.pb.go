@@ -406,6 +406,9 @@ type NodeServiceClient interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
 	//     IDs. Metadata: `missing`, `missingOriginCount`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     Only the testbed detects this. A standalone node accepts either message.
 	AwaitRumors(ctx context.Context, in *AwaitRumorsRequest, opts ...grpc.CallOption) (*AwaitRumorsResponse, error)
 	// Streams the node's protocol events, for debugging and tracing.
 	//
@@ -1086,6 +1089,9 @@ type NodeServiceServer interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
 	//     IDs. Metadata: `missing`, `missingOriginCount`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     Only the testbed detects this. A standalone node accepts either message.
 	AwaitRumors(context.Context, *AwaitRumorsRequest) (*AwaitRumorsResponse, error)
 	// Streams the node's protocol events, for debugging and tracing.
 	//

@@ -216,6 +216,11 @@ type NetworkServiceClient interface {
 	// Runs the network until a condition is met or the timeout expires.
 	//
 	// A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
 	RunUntil(ctx context.Context, in *RunUntilRequest, opts ...grpc.CallOption) (*RunUntilResponse, error)
 	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
 	// this method, and a loop exists as long as its stream.
@@ -258,6 +263,8 @@ type NetworkServiceClient interface {
 	//
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
 	//     settled, and explains why missing rumors have not arrived.
+	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
 	AwaitConverged(ctx context.Context, in *AwaitConvergedRequest, opts ...grpc.CallOption) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -271,7 +278,7 @@ type NetworkServiceClient interface {
 	// - UNAVAILABLE (CLOSED): The network was deleted.
 	WatchNetwork(ctx context.Context, in *WatchNetworkRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchNetworkResponse], error)
 	// Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-	// has not converged.
+	// has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 	//
 	// The response contains both a human-readable description and structured data. The server retains the paths of the
 	// last 1,000 private messages and the last 1,000 downloads.
@@ -779,6 +786,11 @@ type NetworkServiceServer interface {
 	// Runs the network until a condition is met or the timeout expires.
 	//
 	// A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
 	RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error)
 	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
 	// this method, and a loop exists as long as its stream.
@@ -821,6 +833,8 @@ type NetworkServiceServer interface {
 	//
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
 	//     settled, and explains why missing rumors have not arrived.
+	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
 	AwaitConverged(context.Context, *AwaitConvergedRequest) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -834,7 +848,7 @@ type NetworkServiceServer interface {
 	// - UNAVAILABLE (CLOSED): The network was deleted.
 	WatchNetwork(*WatchNetworkRequest, grpc.ServerStreamingServer[WatchNetworkResponse]) error
 	// Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-	// has not converged.
+	// has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 	//
 	// The response contains both a human-readable description and structured data. The server retains the paths of the
 	// last 1,000 private messages and the last 1,000 downloads.

@@ -431,7 +431,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    *
    * @returns The common version vector.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). The message describes what has not
-   *   settled.
+   *   settled. `INVALID_STATE` if nodes of a network in the course mode have different messages under one ID.
    */
   async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {
     const request = { network: this.name, timeout: toDuration(timeout) };

@@ -466,6 +466,7 @@ export class Node implements AsyncDisposable {
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
    * @returns The node's version vector entries for the requested origins.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms). `metadata.missing` lists the missing IDs.
+   *   `INVALID_STATE` if nodes of a network in the course mode have different messages under an awaited ID.
    */
   async awaitRumors(
     vector: VersionVector,
@@ -483,7 +484,7 @@ export class Node implements AsyncDisposable {
    *
    * @param message - The result of {@link Node.send} on any node.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms), or `INVALID_REQUEST` for a private or
-   *   simple message.
+   *   simple message. `INVALID_STATE` as in {@link Node.awaitRumors}.
    */
   async awaitMessage(
     { origin, epoch, id }: Pick<SendMessageResponse, 'origin' | 'epoch' | 'id'>,

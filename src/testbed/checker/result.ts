@@ -13,6 +13,7 @@ import {
   type BoundedAssertion,
   type DeliveryDeadline,
   deadlineOf,
+  FULL_DELIVERY,
   formatMs,
   isBounded,
 } from '../scenario/assertion.js';
@@ -20,6 +21,7 @@ import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
 import { formatHex, formatSeconds } from './format.js';
 import { canStallExplain, type MachineReport } from './machine/machine-monitor.js';
+import { describeConflicts, type IdConflict } from './reused-ids.js';
 import type { DetectedViolation } from './traffic/checker-state.js';
 
 /**
@@ -231,6 +233,8 @@ export interface RecordedRun {
   readonly isOrdered: boolean;
   /** The violations that the traffic checker has detected so far, in chronological order. */
   readonly violations: readonly DetectedViolation[];
+  /** Returns the IDs under which nodes disagree. The affected deliveries count as missing. */
+  readonly findIdConflicts: () => readonly IdConflict[];
 }
 
 /**
@@ -249,7 +253,9 @@ export interface ExpectedDelivery {
 const MAX_LISTED = 3;
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
-  return { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
+  const result = { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
+  const conflicts = deadlineOf(assertion) && describeConflicts(run.findIdConflicts());
+  return conflicts === undefined ? result : { ...result, measured: `${result.measured}; ${conflicts}` };
 }
 
 /**
@@ -385,6 +391,11 @@ function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
     const delivered = pairs.filter(({ published, age }) => age !== undefined && published + age <= assertion.at);
     return pairs.length === 0 ? 0 : delivered.length / pairs.length;
   }
+  if (assertion.kind === 'residue' && run.findIdConflicts().length > 0) {
+    // The report identifies messages only by their IDs.
+    const pairs = [...expectedDeliveries(run, FULL_DELIVERY.to)];
+    return pairs.filter(({ age }) => age === undefined).length / Math.max(1, pairs.length);
+  }
   const { perDelivery, ...numbers } = run.report();
   return {
     ...numbers,
@@ -397,12 +408,16 @@ function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
 
 /** Yields one entry for each combination of a published rumor and a running node that matches `to`. */
 export function* expectedDeliveries(
-  { recorder, runningNodes, names, warmUpEnd }: RecordedRun,
+  { recorder, runningNodes, names, warmUpEnd, findIdConflicts }: RecordedRun,
   to: NodePatterns,
   acceptsGaps = false,
 ): Generator<ExpectedDelivery> {
   const selected = runningNodes.filter((node) => matchesPatterns(to, names[node] as string));
+  const conflicts = new Map(
+    findIdConflicts().map(({ origin, id, nodes }) => [recorder.deliveryTable.find(origin, id), new Set(nodes)]),
+  );
   for (const rumor of recorder.deliveryTable.published) {
+    const conflicting = conflicts.get(rumor);
     for (const node of selected) {
       const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - warmUpEnd;
       const skippedAt = acceptsGaps ? recorder.deliveryTable.skippedAt(rumor, node) : undefined;
@@ -411,7 +426,7 @@ export function* expectedDeliveries(
         rumor,
         node,
         published,
-        age: at === undefined ? undefined : Math.max(0, at - warmUpEnd - published),
+        age: at === undefined || conflicting?.has(node) ? undefined : Math.max(0, at - warmUpEnd - published),
       };
     }
   }

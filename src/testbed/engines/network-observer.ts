@@ -39,7 +39,7 @@ export interface NetworkObserver {
   ): void;
   /**
    * Called when a node accepts a rumor. `from` is the sending node, -1 at the origin, or -2 if the sender of an
-   * external node's message is unknown. `content` is always set at the origin, and may be omitted at other nodes.
+   * external node's message is unknown. `content` is omitted for the retry of an earlier message.
    */
   onAccepted?(at: number, node: number, origin: string, id: number, from: number, content?: Content): void;
   /**

@@ -7,6 +7,7 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
 import { checkAssertion, computeResult, measureMiss, type RecordedRun } from '../checker/result.js';
+import { type IdConflict, ReusedIdDetector } from '../checker/reused-ids.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
@@ -68,6 +69,7 @@ export class ScenarioRunner {
   readonly timeline: TimelineExecutor;
   /** The messages that every node must have for convergence. */
   readonly convergenceTarget: ConvergenceTarget;
+  readonly reusedIds: ReusedIdDetector;
   /** Tracks the member lists of the nodes. Undefined if the network has no membership. */
   readonly members: MembershipMonitor | undefined;
   /** Records deliveries and traffic. The recorder is replaced at the end of the warm-up. */
@@ -97,6 +99,7 @@ export class ScenarioRunner {
     this.engine = engine;
     this.faults = faults;
     this.convergenceTarget = new ConvergenceTarget(engine);
+    this.reusedIds = new ReusedIdDetector(this, scenario.storage !== undefined);
     this.members = parts.members;
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
     const fail = (failure: Error) => {
@@ -281,6 +284,7 @@ export class ScenarioRunner {
   /** Returns the data recorded so far, in the form that assertion checks use. */
   recordedRun(report = () => this.report()): RecordedRun {
     const { recorder, engine, startedAt, scenario } = this;
+    let conflicts: readonly IdConflict[] | undefined;
     return {
       report,
       recorder,
@@ -289,6 +293,7 @@ export class ScenarioRunner {
       warmUpEnd: startedAt,
       isOrdered: courseOfNetwork(scenario.programs).isOrdered,
       violations: this.violations,
+      findIdConflicts: () => (conflicts ??= this.reusedIds.find()),
     };
   }
 

@@ -418,7 +418,7 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
   const { hosted, node } = findNode(networks, call);
   return withLastingPolls(hosted, node, () => {
     const explained = withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node));
-    return withRumorWaits(hosted, withTracedSends(hosted, node, explained));
+    return withRumorWaits(hosted, node, withTracedSends(hosted, node, explained));
   });
 }
 

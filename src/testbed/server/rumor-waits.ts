@@ -2,35 +2,46 @@
 //
 // A node resolves a name to the latest epoch that it has seen, which may belong to an earlier run of the publisher. The
 // server therefore adds the epoch to the request, and repeats the request if the name moves on to another epoch.
+// The course mode has no epochs, so the server checks the node's response for reused IDs instead.
 
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { scheduleBeforeDeadline } from '../../api/call-context.js';
 import { toWaitOptions } from '../../api/methods/messages.js';
 import type { NodeRoute } from '../../api/node-route.js';
+import { PeersterError } from '../../core/protocol/errors.js';
 import { AwaitRumorsRequest } from '../../gen/peerster/v1/node.js';
 import { splitOrigin } from '../../text/origin.js';
+import { describeConflicts } from '../checker/reused-ids.js';
+import { isRunning } from '../engines/convergence.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { HostedNetwork } from './hosted-network.js';
 import { tryDecode } from './methods/explain.js';
-import { waitForPublications } from './methods/run-until.js';
+import { wait, waitForPublications } from './methods/run-until.js';
 
 type Route = Pick<NodeRoute, 'call'>;
 type Forward = (request: AwaitRumorsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
 /** Wraps the route to a node so that a message from an earlier run of its publisher does not satisfy AwaitRumors. */
-export function withRumorWaits(hosted: HostedNetwork, route: Route): Route {
+export function withRumorWaits(hosted: HostedNetwork, node: number, route: Route): Route {
   return {
     call(path, bytes, call) {
       const request = path.endsWith('/AwaitRumors') ? tryDecode(AwaitRumorsRequest, bytes as Uint8Array) : undefined;
       if (request === undefined) return route.call(path, bytes, call);
-      return awaitRumors(hosted, request, call, (resolved, signal) =>
+      return awaitRumors(hosted, node, request, call, (resolved, signal) =>
         route.call(path, AwaitRumorsRequest.encode(resolved).finish(), { ...call, signal }),
       );
     },
   };
 }
 
-async function* awaitRumors(hosted: HostedNetwork, request: AwaitRumorsRequest, call: CallContext, forward: Forward) {
+async function* awaitRumors(
+  hosted: HostedNetwork,
+  node: number,
+  request: AwaitRumorsRequest,
+  call: CallContext,
+  forward: Forward,
+) {
   const { time } = hosted.engine;
   const end = time.now + toWaitOptions(request, call).timeout;
   const remainingMs = (): number => Math.max(0, roundToMicroseconds(end - time.now));
@@ -40,7 +51,42 @@ async function* awaitRumors(hosted: HostedNetwork, request: AwaitRumorsRequest, 
     const timeout = request.timeout && toDuration(remainingMs());
     response = await awaitLatestEpochs(hosted, { ...request, timeout }, call, forward);
   }
+  await awaitAgreement(hosted, node, request, remainingMs(), call);
   yield response;
+}
+
+/** Time that an engine on real sockets may need to report the deliveries that a node has confirmed, in milliseconds. */
+const REPORT_TIMEOUT_MS = 1_000;
+
+/**
+ * Waits until a node has the messages that its version vector already covers. Throws INVALID_STATE if the node has a
+ * different message under one of the IDs, TIMED_OUT if it still has none, and CLOSED if it stops.
+ */
+async function awaitAgreement(
+  hosted: HostedNetwork,
+  node: number,
+  { versionVector }: AwaitRumorsRequest,
+  timeoutMs: number,
+  call: CallContext,
+): Promise<void> {
+  const { reusedIds, engine } = hosted.network;
+  const scope = { nodes: [node], versionVector };
+  if (reusedIds.makeDecisionCheck(scope)()) return reusedIds.checkAgreement(scope);
+  const deadline = new AbortController();
+  const cancelDeadline = scheduleBeforeDeadline(call, () => deadline.abort());
+  try {
+    const limit = engine.time.isVirtual ? timeoutMs : Math.max(timeoutMs, REPORT_TIMEOUT_MS);
+    const signal = AbortSignal.any([call.signal, deadline.signal]);
+    const hasAgreed = await wait(hosted, { holds: () => true, scope }, limit, signal);
+    if (!isRunning(engine, node)) throw new PeersterError('CLOSED', `${engine.names[node]} has stopped`);
+    if (hasAgreed) return;
+  } catch (error) {
+    if (!deadline.signal.aborted) throw error;
+  } finally {
+    cancelDeadline();
+  }
+  const reason = describeConflicts(reusedIds.find(scope)) ?? `${engine.names[node]} has not delivered all of them`;
+  throw new PeersterError('TIMED_OUT', `timed out waiting for rumors: ${reason}`);
 }
 
 /** Returns the node's response, or undefined if a name in the request has moved on to another epoch in the meantime. */

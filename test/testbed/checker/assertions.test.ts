@@ -48,6 +48,7 @@ describe('delivery assertions', () => {
       warmUpEnd: 1_000,
       isOrdered: true,
       violations: [],
+      findIdConflicts: () => [],
     });
   };
 
@@ -82,6 +83,7 @@ test('the inOrder assertion treats a duplicate delivery as a definite failure, b
       warmUpEnd: 0,
       isOrdered: true,
       violations: [],
+      findIdConflicts: () => [],
     };
     return checkAssertion({ kind: 'inOrder' }, run);
   };

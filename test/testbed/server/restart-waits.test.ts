@@ -1,11 +1,12 @@
 // Tests that a message from an earlier run of its publisher does not satisfy a wait.
 
+import { Status } from 'nice-grpc';
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { type CreateNetworkRequest, NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
 import { startTestNetwork } from './test-server.js';
 
-const WITH_EPOCHS = { cluster: 'test' };
+const COURSE = { course: true };
 const ENGINES = [
   { name: 'emulated', engine: NetworkEngine.NETWORK_ENGINE_EMULATED, tags: [] },
   { name: 'local', engine: NetworkEngine.NETWORK_ENGINE_LOCAL, tags: ['slow'] },
@@ -29,7 +30,7 @@ async function restartIsolated(options: Partial<CreateNetworkRequest>) {
 
 describe.each(ENGINES)('waits by name on the $name engine', ({ engine, tags }) => {
   test('a name refers to the epoch in which the node last published', { tags }, async () => {
-    const { networks, node, old, runUntilDelivered } = await restartIsolated({ ...WITH_EPOCHS, engine });
+    const { networks, node, old, runUntilDelivered } = await restartIsolated({ engine });
     await node('n3').awaitRumors({ versionVector: FIRST, timeout: LONG });
     const { epoch } = await node('n1').sendMessage({ text: 'new' });
     await expect(node('n3').awaitRumors({ versionVector: FIRST, timeout: SHORT })).rejects.toThrow('ID 1 from n1');
@@ -41,14 +42,104 @@ describe.each(ENGINES)('waits by name on the $name engine', ({ engine, tags }) =
   });
 
   test('a wait follows a node that first publishes in its new epoch during the wait', { tags }, async () => {
-    const { networks, node, old } = await restartIsolated({ ...WITH_EPOCHS, engine });
+    const { networks, node, old } = await restartIsolated({ engine });
     await networks.healFaults({});
     const publish = {
-      time: toDuration(500),
+      at: toDuration(500),
       action: { $case: 'publish', value: { node: 'n1', text: 'new' } },
     } as const;
     await networks.runTimeline({ entries: [publish, publish] });
     const request = { versionVector: [{ origin: 'n1', lastId: 2 }], timeout: LONG };
     expect((await node('n3').awaitRumors(request)).versionVector[0]?.epoch).not.toBe(old.epoch);
+  });
+});
+
+const CONFLICT =
+  /ID 1 from n1: an earlier message is at n2.+n3, and a later message is at n1\..+remove the course option, or give the nodes storage/;
+
+describe.each(ENGINES)('reused IDs on the $name engine', ({ engine, tags }) => {
+  test('waits and explanations report different messages under one ID until the nodes agree', { tags }, async () => {
+    const { networks, node, runUntilDelivered } = await restartIsolated({ ...COURSE, engine });
+    await node('n1').sendMessage({ text: 'new' });
+    for (const wait of [
+      () => node('n3').awaitRumors({ versionVector: FIRST }),
+      () => networks.awaitConverged({}),
+      () => networks.runUntil({ condition: { $case: 'converged', value: {} } }),
+      runUntilDelivered,
+    ])
+      await expect(wait()).rejects.toMatchObject({
+        code: Status.FAILED_PRECONDITION,
+        details: expect.stringMatching(CONFLICT),
+      });
+    for (const rumor of [undefined, { origin: 'n1', id: 1, node: 'n3' }])
+      expect(await networks.explain({ rumor })).toMatchObject({
+        converged: false,
+        description: expect.stringMatching(CONFLICT),
+      });
+    expect((await networks.getFailureReport({})).text).toMatch(CONFLICT);
+    const { resumeToken: pageToken } = await node('n3').listMessages({});
+    expect((await node('n3').listMessages({ pageToken, waitTimeout: SHORT })).explanation).toMatch(CONFLICT);
+
+    await networks.crashNodes({ nodes: { names: ['n2', 'n3'] } });
+    await networks.restartNodes({ nodes: { names: ['n2', 'n3'] } });
+    await networks.healFaults({});
+    await networks.awaitConverged({ timeout: LONG });
+    await node('n3').awaitRumors({ versionVector: FIRST, timeout: LONG });
+  });
+
+  test('storage prevents the conflict', { tags }, async () => {
+    const { networks, node } = await restartIsolated({ ...COURSE, engine, storage: true });
+    const sent = await node('n1').sendMessage({ text: 'new' });
+    await networks.healFaults({});
+    await node('n3').awaitRumors({ versionVector: [{ ...sent, lastId: sent.id }], timeout: LONG });
+    await networks.awaitConverged({ timeout: LONG });
+    expect(await networks.explain({})).toMatchObject({ converged: true });
+  });
+});
+
+describe('reused IDs', () => {
+  test('waits time out while a route rumor takes the place of a message', async () => {
+    const { networks, node, runUntilDelivered } = await restartIsolated(COURSE);
+    await node('n1').announceRoute({});
+    const reason = /DEADLINE_EXCEEDED.+message at n2, but a route rumor .+ at n1\..+remove the course option/;
+    await expect(networks.awaitConverged({ timeout: SHORT })).rejects.toThrow(reason);
+    await expect(node('n1').awaitRumors({ versionVector: FIRST, timeout: SHORT })).rejects.toThrow(reason);
+    expect(await runUntilDelivered()).toMatchObject({ conditionMet: false });
+    await node('n3').awaitRumors({ versionVector: FIRST, timeout: SHORT });
+  });
+
+  test('a wait for a reused ID fails after the only node with the new message has crashed', async () => {
+    const { networks, node } = await restartIsolated(COURSE);
+    await node('n1').sendMessage({ text: 'new' });
+    await networks.crashNodes({ nodes: { names: ['n1'] } });
+    await expect(node('n3').awaitRumors({ versionVector: FIRST })).rejects.toThrow('is at no running node');
+    await networks.awaitConverged({});
+  });
+
+  test('a conflict does not affect a wait for another origin', async () => {
+    const { node } = await restartIsolated(COURSE);
+    await node('n1').sendMessage({ text: 'new' });
+    await node('n2').sendMessage({ text: 'other' });
+    const versionVector = [{ origin: 'n2', lastId: 1 }];
+    expect(await node('n3').awaitRumors({ versionVector })).toMatchObject({ versionVector });
+  });
+
+  test.each(['new', 'old'])('delivery assertions fail only if the payloads differ (%s after old)', async (text) => {
+    const value = `
+nodes: 3
+course: true
+topology: line
+workload: { from: n2, every: 1 ms, messages: 1 }
+assert:
+  - converged: { by: 60s }
+  - noneLost
+  - delivered: { within: 60s }
+  - coverage: { at: 60s, atLeast: 100% }
+  - residue: { atMost: 0% }
+`;
+    const { networks, node } = await restartIsolated({ shape: { $case: 'networkFile', value } });
+    await node('n1').sendMessage({ text });
+    const reasons = new Array(text === 'old' ? 0 : 5).fill(expect.stringMatching(CONFLICT));
+    expect((await networks.getReport({})).result?.reasons).toEqual(reasons);
   });
 });

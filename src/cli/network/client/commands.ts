@@ -255,9 +255,9 @@ export async function runUntil(
   if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(response)));
   else if (response.conditionMet) io.out(`condition met at network time ${formatMs(response.time)}\n`);
   if (response.conditionMet) return;
-  const { description, missingRangeCount } = await networks.explain({ network });
+  const { converged, description, missingRangeCount } = await networks.explain({ network });
   // If no deliveries are missing, no node has the rumor, for example because it was never published.
-  const isUnpublished = condition.$case === 'delivered' && missingRangeCount === 0n;
+  const isUnpublished = condition.$case === 'delivered' && converged && missingRangeCount === 0n;
   throw new ErrorWithHint(
     `timed out after ${flags.timeout} waiting for the condition`,
     isUnpublished ? `no node has rumor ${words[2]} from ${words[1]}` : description,

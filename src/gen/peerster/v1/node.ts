@@ -1240,8 +1240,9 @@ export interface ListMessagesResponse {
    */
   resumeToken: string;
   /**
-   * A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
-   * this field, and only if `wait_timeout` expired. See NetworkService.Explain.
+   * A human-readable explanation of why matching private messages have not reached the node, and of reused IDs under
+   * which the node is missing a message. Only a network server sets this field, and only if `wait_timeout` expired.
+   * See NetworkService.Explain.
    */
   explanation: string;
   /**
@@ -12875,6 +12876,9 @@ export const NodeServiceDefinition = {
      * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
      * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
      *   IDs. Metadata: `missing`, `missingOriginCount`.
+     * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+     *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+     *   Only the testbed detects this. A standalone node accepts either message.
      */
     awaitRumors: {
       name: "AwaitRumors",
@@ -13339,6 +13343,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
    *   IDs. Metadata: `missing`, `missingOriginCount`.
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   Only the testbed detects this. A standalone node accepts either message.
    */
   awaitRumors(
     request: AwaitRumorsRequest,
@@ -13787,6 +13794,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
    *   IDs. Metadata: `missing`, `missingOriginCount`.
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   Only the testbed detects this. A standalone node accepts either message.
    */
   awaitRumors(
     request: DeepPartial<AwaitRumorsRequest>,

@@ -20198,6 +20198,11 @@ export const NetworkServiceDefinition = {
      * Runs the network until a condition is met or the timeout expires.
      *
      * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+     *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
      */
     runUntil: {
       name: "RunUntil",
@@ -20267,6 +20272,8 @@ export const NetworkServiceDefinition = {
      *
      * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
      *   settled, and explains why missing rumors have not arrived.
+     * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+     *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
      */
     awaitConverged: {
       name: "AwaitConverged",
@@ -20298,7 +20305,7 @@ export const NetworkServiceDefinition = {
     },
     /**
      * Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-     * has not converged.
+     * has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
      *
      * The response contains both a human-readable description and structured data. The server retains the paths of the
      * last 1,000 private messages and the last 1,000 downloads.
@@ -20600,6 +20607,11 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * Runs the network until a condition is met or the timeout expires.
    *
    * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
    */
   runUntil(request: RunUntilRequest, context: CallContext & CallContextExt): Promise<DeepPartial<RunUntilResponse>>;
   /**
@@ -20651,6 +20663,8 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    *
    * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
    *   settled, and explains why missing rumors have not arrived.
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
    */
   awaitConverged(
     request: AwaitConvergedRequest,
@@ -20674,7 +20688,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   ): ServerStreamingMethodResult<DeepPartial<WatchNetworkResponse>>;
   /**
    * Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-   * has not converged.
+   * has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
    *
    * The response contains both a human-readable description and structured data. The server retains the paths of the
    * last 1,000 private messages and the last 1,000 downloads.
@@ -20935,6 +20949,11 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * Runs the network until a condition is met or the timeout expires.
    *
    * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
    */
   runUntil(request: DeepPartial<RunUntilRequest>, options?: CallOptions & CallOptionsExt): Promise<RunUntilResponse>;
   /**
@@ -20986,6 +21005,8 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    *
    * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
    *   settled, and explains why missing rumors have not arrived.
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
    */
   awaitConverged(
     request: DeepPartial<AwaitConvergedRequest>,
@@ -21009,7 +21030,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   ): AsyncIterable<WatchNetworkResponse>;
   /**
    * Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-   * has not converged.
+   * has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
    *
    * The response contains both a human-readable description and structured data. The server retains the paths of the
    * last 1,000 private messages and the last 1,000 downloads.

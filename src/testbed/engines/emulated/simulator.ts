@@ -502,7 +502,7 @@ export abstract class Simulator implements Outbox {
       const entry = evicted?.[position - first] ?? log.at(position);
       const { receivedFrom, at } = entry;
       const { kind, origin, id, firstId } = summarize(entry);
-      const content = receivedFrom === undefined && entry.kind === 'message' ? entry.message.content : undefined;
+      const content = entry.kind === 'message' ? entry.message.content : undefined;
       if (kind === 'rumor') this.observers.onAccepted(at, index, origin, id, receivedFrom?.port ?? -1, content);
       else if (kind === 'gap') this.observers.onSkipped(at, index, origin, firstId, id);
     }

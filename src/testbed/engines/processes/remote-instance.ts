@@ -399,7 +399,6 @@ class VectorMirror {
     if (kind === MessageKind.MESSAGE_KIND_PRIVATE) return;
     if (id > 0) this.advance(origin, id + 1);
     const via = receivedFrom === '' ? undefined : parseAddress(receivedFrom, 'peer');
-    const content = via === undefined ? contentOf(message) : undefined;
     if (gap !== undefined) this.init.onSkipped(origin, gap.firstId, gap.lastId);
     else
       this.init.onAccepted(
@@ -407,7 +406,7 @@ class VectorMirror {
         id,
         via,
         this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()),
-        content,
+        contentOf(message),
       );
     this.log.emit('read');
   }

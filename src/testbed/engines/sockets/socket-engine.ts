@@ -532,14 +532,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
         return address && formatAddress(address);
       },
       onAccepted: (origin, id, via, at, content) =>
-        observers.onAccepted(
-          at,
-          node,
-          origin,
-          id,
-          (via && socketLinks.nodeOf(via)) ?? -1,
-          via === undefined ? content : undefined,
-        ),
+        observers.onAccepted(at, node, origin, id, (via && socketLinks.nodeOf(via)) ?? -1, content),
       onSkipped: (origin, firstId, lastId) => observers.onSkipped(time.now, node, origin, firstId, lastId),
       onEvent: (event) => observers.onEvent(time.now, node, event),
       onMember: (member, reason) => observers.onEvent(time.now, node, { kind: 'member', member, reason }),

@@ -6,6 +6,7 @@
 
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import type { Content } from '../../../core/protocol/content.js';
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { MemberChangeReason } from '../../../core/protocol/member.js';
 import { MessageKind, type NodeMessage } from '../../../gen/peerster/v1/node.js';
 import { originOf } from '../../../text/origin.js';
@@ -179,7 +180,9 @@ export class Trace {
         if (event.kind === 'member') this.recordMember(at, this.nameOf(node), event.member.name, event.reason);
       },
       onAccepted: (at, node, origin, id, from, content) => {
-        if (from === NO_NODE && content !== undefined) this.recordBroadcast(at, node, origin, id, content);
+        // On real sockets, a message from an unknown address has no sending node either.
+        const isPublication = from === NO_NODE && nodeNameOf(origin) === this.nameOf(node);
+        if (isPublication && content !== undefined) this.recordBroadcast(at, node, origin, id, content);
       },
     });
   }

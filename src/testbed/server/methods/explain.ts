@@ -25,6 +25,7 @@ import {
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { formatPayload } from '../../../text/payload.js';
 import { DeliveryObstacleFinder } from '../../checker/missing-rumors.js';
+import { describeConflicts } from '../../checker/reused-ids.js';
 import { type Diagnosis, type FileLookup, formatPath, UnicastDiagnoser } from '../../checker/undelivered.js';
 import type { TracedDownload, TracedMessage } from '../../checker/unicast-tracer.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
@@ -280,11 +281,15 @@ async function* explainEmptyWait(
   if (request?.waitTimeout === undefined) return yield* forward();
   const isAwaited = toPrivateMessagePredicate(node, request.filter);
   for await (const bytes of forward()) {
-    const page = hosted.tracer.messages.length === 0 ? undefined : ListMessagesResponse.decode(bytes);
+    const mayExplain = hosted.tracer.messages.length > 0 || hosted.network.reusedIds.isReusePossible;
+    const page = mayExplain ? ListMessagesResponse.decode(bytes) : undefined;
     if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '') yield bytes;
     else {
       const undelivered = findUndeliveredMessages(hosted, call, isAwaited, MAX_LISTED_ON_TIMEOUT);
-      yield ListMessagesResponse.encode({ ...page, explanation: undelivered.map(descriptionOf).join('\n') }).finish();
+      const nodes = node === undefined ? undefined : [resolveNodeIndex(hosted.engine, node)];
+      const conflicts = describeConflicts(hosted.network.reusedIds.find({ nodes }));
+      const lines = undelivered.map(descriptionOf).concat(conflicts ?? []);
+      yield ListMessagesResponse.encode({ ...page, explanation: lines.join('\n') }).finish();
     }
   }
 }

@@ -22,6 +22,7 @@ import {
   type MissingRumor,
   type NodeNameLookup,
 } from '../../checker/missing-rumors.js';
+import { type ConflictScope, describeConflicts } from '../../checker/reused-ids.js';
 import { createTrueForAllIndexesCheck, isRunning, makeConvergenceCheck } from '../../engines/convergence.js';
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
@@ -35,6 +36,8 @@ const DEFAULT_TIMEOUT_MS = 3_600_000;
 
 interface WaitCondition {
   readonly holds: () => boolean;
+  /** The rumors on which the nodes must agree once the condition holds. */
+  readonly scope?: ConflictScope;
   close?(): void;
 }
 
@@ -47,7 +50,7 @@ export const advance: NetworkHandler<'advance'> = async (hosted, { duration }, {
   return { time: toDuration(hosted.engine.time.now) };
 };
 
-/** Waits until a condition is met or the timeout expires. Throws INVALID_REQUEST, UNKNOWN_NODE or CLOSED. */
+/** Waits until a condition is met or the timeout expires. Throws like `wait`, or INVALID_REQUEST or UNKNOWN_NODE. */
 export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { signal }) => {
   const timeoutMs = request.timeout === undefined ? DEFAULT_TIMEOUT_MS : toMilliseconds(request.timeout, 'timeout');
   const { condition } = request;
@@ -61,7 +64,7 @@ export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { si
 
 /**
  * Waits until the network has converged. After the timeout, or shortly before the call's deadline, throws TIMED_OUT
- * with an explanation of what has not settled. Can also throw INVALID_REQUEST or CLOSED.
+ * with an explanation of what has not settled. Can also throw INVALID_REQUEST, INVALID_STATE or CLOSED.
  */
 export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, { timeout }, call) => {
   const { engine, network } = hosted;
@@ -85,7 +88,10 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
   }
   // A short deadline can abort the wait before its first check.
   hasConverged ||=
-    deadline.signal.aborted && makeConvergenceCheck(engine, network.convergenceTarget)() && settlement.isSettled;
+    deadline.signal.aborted &&
+    makeConvergenceCheck(engine, network.convergenceTarget)() &&
+    settlement.isSettled &&
+    network.reusedIds.find().length === 0;
   if (!hasConverged)
     throw new PeersterError(
       'TIMED_OUT',
@@ -99,19 +105,24 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
 };
 
 /**
- * Waits for a condition and reports whether it was met. Throws CLOSED if the network closes, and the signal's reason if
- * the call is canceled.
+ * Waits for a condition and reports whether it was met. Throws INVALID_STATE if nodes have different messages under an
+ * ID in the condition's scope, CLOSED if the network closes, and the signal's reason if the call is canceled.
  */
-async function wait(
+export async function wait(
   hosted: HostedNetwork,
   condition: WaitCondition,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { closing, engine } = hosted;
+  const { closing, engine, network } = hosted;
+  const { scope } = condition;
+  const isDecided = scope === undefined ? () => true : network.reusedIds.makeDecisionCheck(scope);
   try {
     hosted.checkOpen();
-    return await engine.time.until(() => condition.holds(), timeoutMs, AbortSignal.any([signal, closing]));
+    const holds = (): boolean => condition.holds() && isDecided();
+    const isMet = await engine.time.until(holds, timeoutMs, AbortSignal.any([signal, closing]));
+    if (isMet && scope !== undefined) network.reusedIds.checkAgreement(scope);
+    return isMet;
   } catch (error) {
     hosted.checkOpen();
     throw error;
@@ -148,11 +159,11 @@ async function waitUntilConverged(
   const { time } = engine;
   const haveSameRumors = makeConvergenceCheck(engine, network.convergenceTarget);
   const holds = (): boolean => haveSameRumors() && settlement.isSettled;
-  if (time.isVirtual) return wait(hosted, { holds }, timeoutMs, signal);
+  if (time.isVirtual) return wait(hosted, { holds, scope: {} }, timeoutMs, signal);
   await waitForReportedVectors(engine, timeoutMs, signal);
   const end = time.now + timeoutMs;
   const mayHold = (): boolean => haveSameRumors() && network.members?.isAccurate !== false;
-  while (await wait(hosted, { holds: mayHold }, Math.max(0, end - time.now), signal)) {
+  while (await wait(hosted, { holds: mayHold, scope: {} }, Math.max(0, end - time.now), signal)) {
     await settlement.refresh(signal);
     signal.throwIfAborted();
     if (holds()) return true;
@@ -184,7 +195,10 @@ function vectorCondition(
     const resolved = versionVector.map((each) => ({ ...each, ...splitOrigin(latestOrigins.resolve(each)) }));
     return !hasUnsavedRumors(saving, resolved);
   };
-  return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
+  return {
+    holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt),
+    scope: { nodes: selected, versionVector },
+  };
 }
 
 /** Creates a condition that is met after `count` more events have matched the filter. */
@@ -272,11 +286,13 @@ const MAX_REPLICAS = 10;
 export function explainNetwork(hosted: HostedNetwork, settlement: Settlement): api.ExplainResponse {
   const { missing, total, totalAtLiveNodes } = findMissingRumors(hosted.network, MAX_LISTED);
   const messages = toMessages(hosted, missing);
-  const rumors = total === 0 ? 'every node has every rumor' : formatMissing(hosted, messages, total);
+  const conflicts = describeConflicts(hosted.network.reusedIds.find());
+  const problems = [conflicts ?? [], total === 0 ? [] : formatMissing(hosted, messages, total)].flat();
+  const rumors = problems.join('\n') || 'every node has every rumor';
   const unsettled = settlement.describe();
   return {
-    converged: totalAtLiveNodes === 0 && unsettled === undefined,
-    description: unsettled === undefined ? rumors : `${rumors}${total === 0 ? ', but ' : '\n'}${unsettled}`,
+    converged: totalAtLiveNodes === 0 && conflicts === undefined && unsettled === undefined,
+    description: unsettled === undefined ? rumors : `${rumors}${problems.length === 0 ? ', but ' : '\n'}${unsettled}`,
     missing: messages,
     missingRangeCount: BigInt(total),
     deliveries: [],
@@ -291,10 +307,12 @@ export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api
   const node = resolveNodeIndex(engine, name);
   if (origin === '' || id === 0)
     throw invalidRequest('the "rumor" condition requires an origin and an ID of at least 1');
+  const scope = { nodes: [node], versionVector: [{ origin, lastId: id }] };
+  const conflict = describeConflicts(network.reusedIds.find(scope).filter((each) => each.id === id));
   if (hasRumor(network, node, origin, id))
     return {
-      converged: true,
-      description: `${name} has rumor ${id} from ${network.recorder.origins.format(origin)}`,
+      converged: conflict === undefined,
+      description: conflict ?? `${name} has rumor ${id} from ${network.recorder.origins.format(origin)}`,
       missing: [],
       missingRangeCount: 0n,
       deliveries: [],

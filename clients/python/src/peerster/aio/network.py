@@ -510,6 +510,7 @@ class Network:
 
         Raises:
             PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.
+                INVALID_STATE if nodes of a network in the course mode have different messages under one ID.
         """
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
         response = await self._call(self.rpc.AwaitConverged, request, timeout=None)

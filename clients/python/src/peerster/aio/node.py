@@ -425,7 +425,7 @@ class Node:
 
         Raises:
             PeersterError: TIMED_OUT if the rumor does not arrive in time; INVALID_REQUEST for a private or simple
-                message.
+                message; INVALID_STATE as in ``await_rumors``.
         """
         entry = pb.VersionVectorEntry(origin=sent.origin, epoch=sent.epoch, last_id=sent.id)
         request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.duration(timeout))
@@ -447,6 +447,7 @@ class Node:
 
         Raises:
             PeersterError: TIMED_OUT if rumors are still missing. The message lists their origins and IDs.
+                INVALID_STATE if nodes of a network in the course mode have different messages under an awaited ID.
             ValueError: ``version_vector`` is empty.
         """
         request = pb.AwaitRumorsRequest(version_vector=to.version_vector(version_vector), timeout=to.duration(timeout))

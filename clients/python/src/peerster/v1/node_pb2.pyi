@@ -1381,8 +1381,9 @@ class ListMessagesResponse(google.protobuf.message.Message):
     continue without gaps or duplicates.
     """
     explanation: builtins.str
-    """A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
-    this field, and only if `wait_timeout` expired. See NetworkService.Explain.
+    """A human-readable explanation of why matching private messages have not reached the node, and of reused IDs under
+    which the node is missing a message. Only a network server sets this field, and only if `wait_timeout` expired.
+    See NetworkService.Explain.
     """
     truncated: builtins.bool
     """True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched

@@ -613,6 +613,9 @@ class NodeServiceServicer(object):
         - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
         - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
         IDs. Metadata: `missing`, `missingOriginCount`.
+        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+        because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+        Only the testbed detects this. A standalone node accepts either message.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

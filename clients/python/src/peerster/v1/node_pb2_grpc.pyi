@@ -493,6 +493,9 @@ class NodeServiceStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
     - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
       IDs. Metadata: `missing`, `missingOriginCount`.
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      Only the testbed detects this. A standalone node accepts either message.
     """
 
     WatchEvents: grpc.UnaryStreamMultiCallable[
@@ -965,6 +968,9 @@ class NodeServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
     - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
       IDs. Metadata: `missing`, `missingOriginCount`.
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      Only the testbed detects this. A standalone node accepts either message.
     """
 
     WatchEvents: grpc.aio.UnaryStreamMultiCallable[
@@ -1487,6 +1493,9 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
         - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
           IDs. Metadata: `missing`, `missingOriginCount`.
+        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+          because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+          Only the testbed detects this. A standalone node accepts either message.
         """
 
     @abc.abstractmethod

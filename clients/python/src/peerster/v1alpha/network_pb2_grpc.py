@@ -419,6 +419,11 @@ class NetworkServiceServicer(object):
         """Runs the network until a condition is met or the timeout expires.
 
         A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+        because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -476,6 +481,8 @@ class NetworkServiceServicer(object):
 
         - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
         settled, and explains why missing rumors have not arrived.
+        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+        because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -499,7 +506,7 @@ class NetworkServiceServicer(object):
 
     def Explain(self, request, context):
         """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-        has not converged.
+        has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
         The response contains both a human-readable description and structured data. The server retains the paths of the
         last 1,000 private messages and the last 1,000 downloads.

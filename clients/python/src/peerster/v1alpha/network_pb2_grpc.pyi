@@ -272,6 +272,11 @@ class NetworkServiceStub:
     """Runs the network until a condition is met or the timeout expires.
 
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
     """
 
     RunEventLoop: grpc.StreamStreamMultiCallable[
@@ -329,6 +334,8 @@ class NetworkServiceStub:
 
     - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
       settled, and explains why missing rumors have not arrived.
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
     """
 
     WatchNetwork: grpc.UnaryStreamMultiCallable[
@@ -352,7 +359,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.ExplainResponse,
     ]
     """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-    has not converged.
+    has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
     The response contains both a human-readable description and structured data. The server retains the paths of the
     last 1,000 private messages and the last 1,000 downloads.
@@ -649,6 +656,11 @@ class NetworkServiceAsyncStub:
     """Runs the network until a condition is met or the timeout expires.
 
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
     """
 
     RunEventLoop: grpc.aio.StreamStreamMultiCallable[
@@ -706,6 +718,8 @@ class NetworkServiceAsyncStub:
 
     - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
       settled, and explains why missing rumors have not arrived.
+    - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
     """
 
     WatchNetwork: grpc.aio.UnaryStreamMultiCallable[
@@ -729,7 +743,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.ExplainResponse,
     ]
     """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-    has not converged.
+    has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
     The response contains both a human-readable description and structured data. The server retains the paths of the
     last 1,000 private messages and the last 1,000 downloads.
@@ -1066,6 +1080,11 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         """Runs the network until a condition is met or the timeout expires.
 
         A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+          because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
         """
 
     @abc.abstractmethod
@@ -1129,6 +1148,8 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
 
         - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
           settled, and explains why missing rumors have not arrived.
+        - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+          because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
         """
 
     @abc.abstractmethod
@@ -1156,7 +1177,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.ExplainResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ExplainResponse]]:
         """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
-        has not converged.
+        has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
         The response contains both a human-readable description and structured data. The server retains the paths of the
         last 1,000 private messages and the last 1,000 downloads.

@@ -1185,8 +1185,9 @@ export type ListMessagesResponse = Message<"peerster.v1.ListMessagesResponse"> &
   resumeToken: string;
 
   /**
-   * A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
-   * this field, and only if `wait_timeout` expired. See NetworkService.Explain.
+   * A human-readable explanation of why matching private messages have not reached the node, and of reused IDs under
+   * which the node is missing a message. Only a network server sets this field, and only if `wait_timeout` expired.
+   * See NetworkService.Explain.
    *
    * @generated from field: string explanation = 4;
    */
@@ -4462,6 +4463,9 @@ export const NodeService: GenService<{
    * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
    *   IDs. Metadata: `missing`, `missingOriginCount`.
+   * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   Only the testbed detects this. A standalone node accepts either message.
    *
    * @generated from rpc peerster.v1.NodeService.AwaitRumors
    */
