@@ -172,7 +172,7 @@ export class UnicastServices {
    * the rumor.
    */
   private checkAddress(origin: string, peer: Peer): void {
-    const known = this.parts.rumors.find(origin);
+    const known = this.parts.rumors.findLatest(origin);
     const newest = known?.get(known.nextId - 1);
     if (newest !== undefined) this.parts.context.outbox.send(newest, peer);
   }

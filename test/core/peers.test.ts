@@ -2,6 +2,8 @@
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
@@ -267,6 +269,22 @@ describe('the anti-amplification limit', () => {
       node.wait(1_000).receive(unvalidated, vector('Ann', 21)).clear();
       expect(node.receive(unvalidated, request).takeSent()).toMatchObject([
         { packet: { kind: 'searchRequest' }, to: configuredPeer },
+      ]);
+    });
+
+    test("a plain node sends an unvalidated peer the newest rumor of the requester's latest epoch", () => {
+      const newest = rumor(joinOrigin('Ann', '0123456789abcdef'), 1, 'x');
+      const node = new NodeHarness({
+        cluster: PLAIN_CLUSTER,
+        peers: [configuredPeer],
+        settings: { amplificationLimit: 3 },
+      });
+      node
+        .receive(configuredPeer, newest)
+        .clear()
+        .receive(unvalidated, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
+      expect(node.takeSent().filter(({ packet }) => isRumor(packet))).toMatchObject([
+        { packet: { origin: newest.origin, id: 1 }, to: unvalidated },
       ]);
     });
   });
