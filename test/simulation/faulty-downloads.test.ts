@@ -12,7 +12,7 @@ import { isEqual, seededBytes } from '../support/bytes.js';
 import { cut } from '../support/cut.js';
 import { LinkRules } from '../support/link-rules.js';
 import { replayHint, seeds } from '../support/seeds.js';
-import { openSimulator, type Simulator } from '../support/simulator.js';
+import { MODE_NAMES, MODE_OPTIONS, type ModeName, openSimulator, type Simulator } from '../support/simulator.js';
 
 const SPECS = ['ring', 'tree', 'regular:3', 'small-world:4', 'complete'];
 const SIZES = [1, 8_192, 8_193, 40_000, 200_000, 2_097_153];
@@ -42,7 +42,7 @@ class DownloadScenario {
   private readonly heals: (() => void)[];
   private readonly files: SharedFile[] = [];
 
-  constructor(seed: number) {
+  constructor(seed: number, mode: ModeName) {
     const random = (this.random = new Random(seed).fork('script'));
     const nodes = 6 + random.below(5);
     const rules = new LinkRules(uniformDelay({ min: 1, max: 1 + random.below(40) }, random.fork('delay')));
@@ -50,7 +50,8 @@ class DownloadScenario {
     this.simulator = openSimulator({
       links: makeLinks(SPECS[random.below(SPECS.length)] as string, nodes + (nodes % 2), random.fork('topology')),
       seed,
-      settings: settings({ routeRumorInterval: 5_000, downloadIdleTimeout: IDLE_TIMEOUT_MS }),
+      ...MODE_OPTIONS[mode],
+      settings: settings({ routeRumorInterval: mode === 'course' ? 5_000 : 0, downloadIdleTimeout: IDLE_TIMEOUT_MS }),
       linkRule: (...packet) => rules.transitTime(...packet),
       copies: duplication(random.fraction() * 0.2, random.fork('copies')),
       encoded: random.chance(0.5),
@@ -122,13 +123,13 @@ function checkDownload(
     : `${name} failed: ${reason}`;
 }
 
-describe('downloads under network faults', () => {
+describe.each(MODE_NAMES)('downloads under network faults in the %s mode', (mode) => {
   test('every download either completes with the correct bytes or fails with a timeout that names the cause', {
     tags: ['slow'],
   }, () => {
     const ends = { running: 0, assembling: 0, done: 0, failed: 0 };
     for (const seed of seeds(3)) {
-      const run = new DownloadScenario(seed);
+      const run = new DownloadScenario(seed, mode);
       run.simulate();
       for (const { download } of run.downloads) ends[download.state]++;
       const faults = run.downloads

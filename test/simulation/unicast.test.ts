@@ -1,36 +1,40 @@
 import { describe, expect, test } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
 import { replayHint, seeds } from '../support/seeds.js';
+import { MODE_NAMES, type ModeName } from '../support/simulator.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
 
 const SEEDS = seeds(3);
 
-describe('routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts', () => {
-  test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, {
-    tags: ['slow'],
-  }, () => {
-    const messages = { sent: 0, arrived: 0 };
-    for (const seed of SEEDS) {
-      const outcome = runUnicastScenario(seed);
-      expect.soft(outcome.failures, replayHint(seed)).toEqual([]);
-      messages.sent += outcome.messages.sent;
-      messages.arrived += outcome.messages.arrived;
-    }
-    // Some private messages are lost despite retransmission. The test is meaningful only if some arrive.
-    expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 2 ? messages.sent / 10 : 0);
-  });
+describe.each(MODE_NAMES)(
+  'routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts in the %s mode',
+  (mode) => {
+    test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, {
+      tags: ['slow'],
+    }, () => {
+      const messages = { sent: 0, arrived: 0 };
+      for (const seed of SEEDS) {
+        const outcome = runUnicastScenario(seed, mode);
+        expect.soft(outcome.failures, replayHint(seed)).toEqual([]);
+        messages.sent += outcome.messages.sent;
+        messages.arrived += outcome.messages.arrived;
+      }
+      // Some private messages are lost despite retransmission. The test is meaningful only if some arrive.
+      expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 2 ? messages.sent / 10 : 0);
+    });
 
-  test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', {
-    tags: ['slow'],
-  }, () => {
-    // Of the default seeds, the third produces the fewest packets.
-    const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
-    expect(digestOf(seed, true), replayHint(seed)).toBe(digestOf(seed, false));
-  });
-});
+    test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', {
+      tags: ['slow'],
+    }, () => {
+      // Of the default seeds, the third produces the fewest packets.
+      const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
+      expect(digestOf(seed, mode, true), replayHint(seed)).toBe(digestOf(seed, mode, false));
+    });
+  },
+);
 
-function digestOf(seed: number, encoded: boolean): string {
+function digestOf(seed: number, mode: ModeName, encoded: boolean): string {
   const digest = new Digest();
-  runUnicastScenario(seed, { digest, encoded });
+  runUnicastScenario(seed, mode, { digest, encoded });
   return digest.hex();
 }

@@ -1,7 +1,8 @@
 // A synchronous wrapper around `EmulatedEngine` for protocol simulations.
 
-import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
+import { BUILT_IN_STRATEGIES, type DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Node } from '../../src/core/node.js';
+import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -29,6 +30,14 @@ export interface SimulatorOptions {
   readonly digest?: Digest;
   readonly invariants?: boolean;
 }
+
+/** The options that select each mode with its default strategy. */
+export const MODE_OPTIONS = {
+  default: { cluster: PLAIN_CLUSTER, strategyFactory: BUILT_IN_STRATEGIES.tree },
+  course: {},
+} as const;
+export type ModeName = keyof typeof MODE_OPTIONS;
+export const MODE_NAMES = Object.keys(MODE_OPTIONS) as readonly ModeName[];
 
 /** An emulated network of nodes n1, n2, ... that counts packets and lets the test advance virtual time explicitly. */
 export class Simulator {

@@ -1,6 +1,7 @@
 // A test observer that sends private messages and searches through a simulated network and checks their outcomes.
 
 import type { Node } from '../../../../src/core/node.js';
+import { nodeNameOf } from '../../../../src/core/protocol/epoch.js';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
 import { DEFAULT_SETTINGS } from '../../../../src/core/protocol/settings.js';
@@ -66,7 +67,7 @@ export class UnicastChecker implements NetworkObserver {
   }
 
   onEvent(_at: number, node: number, event: NodeEvent): void {
-    if (event.kind === 'route' && this.forbidsLoops) this.checkRoute(node, event.rumor.origin);
+    if (event.kind === 'route' && this.forbidsLoops) this.checkRoute(node, nodeNameOf(event.rumor.origin));
     else if (event.kind === 'private') this.onPrivate(node, event.message.text, event.message.hopLimit);
     else if (event.kind === 'found') this.onFound(node, event.match.fileName, event.match.node);
     else if (event.kind === 'dropped' && (event.reason === 'hop-limit' || event.reason === 'no-route')) this.dropped++;

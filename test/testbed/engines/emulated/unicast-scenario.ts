@@ -8,7 +8,7 @@ import { duplication, loss, uniformDelay } from '../../../../src/testbed/scenari
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 import { cut } from '../../../support/cut.js';
 import { LinkRules } from '../../../support/link-rules.js';
-import { openSimulator, type Simulator } from '../../../support/simulator.js';
+import { MODE_OPTIONS, type ModeName, openSimulator, type Simulator } from '../../../support/simulator.js';
 import { UnicastChecker } from './unicast-checker.js';
 
 interface UnicastResult {
@@ -45,6 +45,7 @@ interface UnicastPlan {
 /** Runs the scenario on a small network with a topology and faults derived from the seed. */
 export function runUnicastScenario(
   seed: number,
+  mode: ModeName,
   options: { readonly digest?: Digest; readonly encoded?: boolean } = {},
 ): UnicastResult {
   const random = new Random(seed).fork('errands');
@@ -59,15 +60,16 @@ export function runUnicastScenario(
     settings: settings({ routeRumorInterval: ROUTE_PERIOD_MS }),
     linkRule: (...packet) => faults.transitTime(...packet),
     copies: (...ends) => (conditions.isFaultFree ? 0 : duplicates(...ends)),
+    ...MODE_OPTIONS[mode],
     ...options,
     observer: checker,
     onDeparture: (datagram) => checker.onDeparture(datagram),
-    // A node that lost its state may reuse a rumor ID, which violates the rumor invariants.
-    invariants: !plan.losesMemory,
+    // In the course mode, a node that lost its state may reuse a rumor ID, which violates the rumor invariants.
+    invariants: mode !== 'course' || !plan.losesMemory,
   });
   checker.watch(simulator);
   checker.forbidsLoops = !plan.losesMemory;
-  checker.allowsLostIds = plan.losesMemory;
+  checker.allowsLostIds = mode === 'course' && plan.losesMemory;
   waitForRoutes(simulator, checker);
   conditions.isFaultFree = false;
   const heals = [
