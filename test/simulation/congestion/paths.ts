@@ -3,6 +3,7 @@
 
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
+import { PLAIN_CLUSTER } from '../../../src/core/protocol/cluster.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS, settings } from '../../../src/core/protocol/settings.js';
@@ -34,7 +35,7 @@ export interface PathScenario {
   readonly seed: number;
   readonly path: Path;
   readonly hops: number;
-  readonly mode: 'default' | 'cluster' | 'encrypted cluster';
+  readonly mode: 'course' | 'default' | 'cluster' | 'encrypted cluster';
   readonly kind: 'rumors' | 'history' | 'file' | 'private messages';
   /** Number and size of the messages, or of the file's chunks. */
   readonly count: number;
@@ -60,7 +61,7 @@ const HEADER_BYTES = { rumors: 50, history: 50, file: 700, 'private messages': 3
 /** Allowance for keepalives, anti-entropy and checkpoints on one link, in bytes per millisecond. */
 const IDLE_BYTES_PER_MS = 0.6;
 /** The failure detection that docs/guides/tune-failure-detection.md gives for slow or long links. */
-const SLOW_LINK_SETTINGS = { keepaliveInterval: 5_000, linkTimeout: 30_000 };
+export const SLOW_LINK_SETTINGS = { keepaliveInterval: 5_000, linkTimeout: 30_000 };
 
 /** Returns the scenario of a seed. The paths range from 9,600 bit/s to 100 Mbit/s, with round trips of up to 10 s. */
 export function drawScenario(seed: number): PathScenario {
@@ -84,7 +85,7 @@ export function drawScenario(seed: number): PathScenario {
     step: pick(undefined, step),
     loss: pick(0, 0, 0.005, 0.02),
   };
-  const mode = pick<PathScenario['mode']>('default', 'default', 'cluster', 'encrypted cluster');
+  const mode = pick<PathScenario['mode']>('course', 'default', 'cluster', 'encrypted cluster');
   return { seed, path, hops, mode, kind, count, messageBytes, idleMs: pick(0, 30_000) };
 }
 
@@ -101,12 +102,12 @@ const STUDIED_PATHS: Readonly<Record<string, Path>> = {
   'Radio: 9,600 bit/s, 50 ms': { ...LONG_PATH, bytesPerSecond: 1_200, delayMs: 50 },
 };
 
-/** The rows of the congestion study: 2 MB, or 100 kB by radio, between two nodes in the default mode. */
+/** The rows of the congestion study: 2 MB, or 100 kB by radio, between two nodes in the course mode. */
 export const STUDIED_SCENARIOS = Object.entries(STUDIED_PATHS).flatMap(([name, path]) =>
   (['rumors', 'file'] as const).map((kind) => {
     const messageBytes = kind === 'file' ? CHUNK_BYTES : 1_000;
     const count = Math.round((path.bytesPerSecond < 10_000 ? 100_000 : 2_000_000) / messageBytes);
-    const scenario: PathScenario = { seed: 1, path, hops: 1, mode: 'default', kind, count, messageBytes, idleMs: 0 };
+    const scenario: PathScenario = { seed: 1, path, hops: 1, mode: 'course', kind, count, messageBytes, idleMs: 0 };
     return { name, scenario };
   }),
 );
@@ -165,7 +166,7 @@ export async function simulatePath(scenario: PathScenario): Promise<PathResult> 
   const transfer = new TRANSFERS[kind](network, scenario);
   if (heal !== undefined) {
     transfer.start();
-    run(scenario.mode === 'default' ? 1_500 : 750);
+    run(network.node(0).membership === undefined ? 1_500 : 750);
     heal();
   }
   rules.add(bandwidth(path.bytesPerSecond, path.queueBytes));
@@ -193,7 +194,7 @@ export async function simulatePath(scenario: PathScenario): Promise<PathResult> 
 }
 
 function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules): EmulatedEngine {
-  const isCluster = mode !== 'default';
+  const isCluster = mode !== 'course' && mode !== 'default';
   const isSlow = path.bytesPerSecond < 12_500 || path.delayMs > 300;
   return EmulatedEngine.open({
     seed,
@@ -201,6 +202,7 @@ function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules)
     nodes: Array.from({ length: hops + 1 }, (_, index) => ({ name: `n${index}` })),
     links: linksBetween(hops + 1, Array.from({ length: hops }, (_, index) => [index, index + 1]).flat()),
     behavior,
+    ...(mode === 'default' && { cluster: PLAIN_CLUSTER, strategy: BUILT_IN_STRATEGIES.tree }),
     ...(isCluster && {
       cluster: 'default',
       encrypted: mode === 'encrypted cluster',
