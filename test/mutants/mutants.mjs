@@ -174,6 +174,13 @@ export const MUTANTS = [
     testFile: 'test/simulation/swarm.test.ts',
   },
   {
+    name: 'history-plain-nodes-reuse-ids',
+    file: 'src/testbed/scenario/scenario.ts',
+    find: '(scenario.cluster ?? PLAIN_CLUSTER)',
+    replace: 'scenario.cluster',
+    testFile: 'test/simulation/swarm.test.ts',
+  },
+  {
     name: 'only-copy-backlog-has-no-recipient',
     file: 'src/core/delivery/progress-tracker.ts',
     find: 'hasRecipient(origin: Origin): boolean {',

@@ -2,24 +2,36 @@
 
 import { describe, expect, test } from 'vitest';
 import { replayHint, seeds } from '../support/seeds.js';
-import { FEATURE_NAMES } from './cluster/features.js';
+import { FEATURE_NAMES, type Setup, setupOf } from './cluster/features.js';
 import { EVENT_KINDS } from './cluster/report.js';
 import { type SwarmResult, simulateSwarm } from './cluster/swarm.js';
 
-/** The seeds that run by default. Together, they must exercise every feature and every kind of event. */
-const SAMPLE = [
-  17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 500559, 2000010, 3000215,
-];
-/** The part of the sample that draws the default mode. */
-const DEFAULT_MODE_SAMPLE = [163, 244, 321, 472, 922, 3866, 16129, 500035, 230830975, 664438567];
-/** The part of the sample that draws jitter or delay steps: four clusters, then four runs in the default mode. */
-const DELAY_SAMPLE = [1037, 1066, 664438801, 104877427, 1021, 1024, 1083, 664438984];
+/**
+ * The seeds that run by default. Together, they must exercise every feature and every kind of event. Many of them have
+ * found a bug, so each seed keeps the setup under which it is listed.
+ */
+const SAMPLE: Readonly<Record<Setup, readonly number[]>> = {
+  defaults: [100, 110, 120, 130, 140, 150].flatMap((first) => [first, first + 1, first + 2, first + 3]),
+  'plain nodes with options': [104, 114, 124],
+  cluster: [
+    17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 1037, 1066, 500559, 2000010,
+    3000215, 104877427, 664438801,
+  ],
+  'course mode': [163, 244, 321, 472, 922, 1021, 1024, 1083, 3866, 16129, 500035, 230830975, 664438567, 664438984],
+};
+const PINNED_SETUPS = new Map(
+  Object.entries(SAMPLE).flatMap(([setup, list]) => list.map((seed) => [seed, setup as Setup])),
+);
 const IS_SAMPLE = seeds(0).length === 0;
-const SEEDS = IS_SAMPLE ? [...SAMPLE, ...DEFAULT_MODE_SAMPLE, ...DELAY_SAMPLE] : seeds(0);
+const SEEDS = IS_SAMPLE ? [...PINNED_SETUPS.keys()] : seeds(0);
 /** A seed that draws encryption. */
 const ENCRYPTED_SEED = 17;
 /** Number of failed seeds whose timelines are printed. */
 const MAX_TIMELINES = 3;
+
+function simulate(seed: number): Promise<SwarmResult> {
+  return simulateSwarm(seed, PINNED_SETUPS.get(seed) ?? setupOf(seed));
+}
 
 function formatCounterexample(seed: number, { features, report }: SwarmResult, hasTimeline: boolean): string {
   return [
@@ -37,7 +49,7 @@ describe('a network with a random subset of all features and faults', () => {
     const counterexamples: string[] = [];
     const exercised = new Set<string>();
     for (const seed of SEEDS) {
-      const result = await simulateSwarm(seed).catch((cause: unknown) => {
+      const result = await simulate(seed).catch((cause: unknown) => {
         throw new Error(`seed ${seed} threw an error; ${replayHint(seed)}`, { cause });
       });
       for (const name of [...result.features, ...result.report.kinds]) exercised.add(name);
@@ -50,7 +62,7 @@ describe('a network with a random subset of all features and faults', () => {
   });
 
   test('sends the same encrypted datagrams for the same seed', { tags: ['slow'] }, async () => {
-    const [first, second] = [await simulateSwarm(ENCRYPTED_SEED), await simulateSwarm(ENCRYPTED_SEED)];
+    const [first, second] = [await simulate(ENCRYPTED_SEED), await simulate(ENCRYPTED_SEED)];
     expect(first.features).toContain('encryption');
     expect([second.digest, second.report.timeline]).toEqual([first.digest, first.report.timeline]);
   });

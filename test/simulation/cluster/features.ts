@@ -3,12 +3,13 @@
 // Omitting features matters as much as combining them, because one fault can hide another. For example, a failure report
 // that load has caused can be recognized only in a run without crashes (Groce et al., "Swarm Testing", ISSTA 2012).
 
-import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import { BUILT_IN_STRATEGIES, defaultStrategy } from '../../../src/core/dissemination/built-in-strategies.js';
 import type { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import type { NodeDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
+import { clusterOf, EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import type { NamedStrategy, ScenarioNode } from '../../../src/testbed/scenario/scenario-node.js';
 
 /** The probability of each feature, and the feature that it requires. A requirement precedes its dependents. */
@@ -77,22 +78,49 @@ const DELAY_FEATURES = {
   'delay steps': [0.25, 'delay steps 1766'],
 } as const;
 
-/** The probability that the nodes run without a cluster name, and the features whose probability then differs. */
-const DEFAULT_MODE = {
-  probability: 0.3,
-  features: { membership: 0, encryption: 0, 'origin expiry': 0, mongering: 0.8, 'route rumors': 0.5 },
+const NO_CLUSTER = { membership: 0, encryption: 0 } as const;
+
+/** The ways to start the nodes, each with the features whose probability differs from the tables above. */
+const SETUPS = {
+  /** Plain nodes without any option, except for a data directory in some runs. */
+  defaults: {
+    ...NO_CLUSTER,
+    mongering: 0,
+    'route rumors': 0,
+    'origin expiry': 0,
+    'unequal retention': 0,
+    'declined history': 0,
+    'long logs': 0,
+    'age limits': 0,
+    'changing limits': 0,
+    'sync interval': 0,
+    disks: 0.3,
+    crashes: 0.8,
+    partitions: 0.6,
+  },
+  'plain nodes with options': { ...NO_CLUSTER, 'origin expiry': 0.4 },
+  cluster: {},
+  'course mode': { ...NO_CLUSTER, 'origin expiry': 0, mongering: 0.8, 'route rumors': 0.5 },
 } as const;
-/** The random stream that chooses the mode. With this name, the regression seeds of clusters draw a cluster. */
-const MODE_STREAM = 'mode 166';
+
+export type Setup = keyof typeof SETUPS;
+
+/** Chooses a setup by the seed's last digit, so that any ten consecutive seeds have the same mix. */
+export function setupOf(seed: number): Setup {
+  const digit = seed % 10;
+  if (digit < 4) return 'defaults';
+  if (digit < 5) return 'plain nodes with options';
+  return digit < 8 ? 'cluster' : 'course mode';
+}
 
 export type Feature =
-  | 'default mode'
+  | Setup
   | keyof typeof FEATURES
   | keyof typeof LOADS
   | keyof typeof STORAGE_FEATURES
   | keyof typeof DELAY_FEATURES;
 export const FEATURE_NAMES = keysOf({
-  'default mode': DEFAULT_MODE,
+  ...SETUPS,
   ...FEATURES,
   ...LOADS,
   ...STORAGE_FEATURES,
@@ -129,13 +157,16 @@ export class Features {
   /** Maximum delay that the delay fault in `linkFaults` adds to a datagram, in milliseconds. */
   readonly maxBaseDelayMs: number;
 
-  constructor(private readonly random: Random) {
-    if (random.fork(MODE_STREAM).chance(DEFAULT_MODE.probability)) this.drawn.add('default mode');
+  constructor(
+    private readonly random: Random,
+    setup: Setup,
+  ) {
+    this.drawn.add(setup);
     for (const name of keysOf(DELAY_FEATURES)) {
       const [probability, stream] = DELAY_FEATURES[name];
       if (random.fork(stream).chance(probability)) this.drawn.add(name);
     }
-    const overrides: Partial<Record<Feature, number>> = this.has('default mode') ? DEFAULT_MODE.features : {};
+    const overrides: Partial<Record<Feature, number>> = SETUPS[setup];
     for (const name of keysOf(FEATURES)) {
       const [probability, required]: readonly [number, Feature?] = FEATURES[name];
       if (random.chance(overrides[name] ?? probability) && (required === undefined || this.has(required)))
@@ -143,16 +174,23 @@ export class Features {
     }
     for (const name of keysOf(LOADS)) if (random.fork(name).chance(LOADS[name])) this.drawn.add(name);
     for (const name of keysOf(STORAGE_FEATURES))
-      if (this.has('disks') && random.fork(name).chance(STORAGE_FEATURES[name])) this.drawn.add(name);
+      if (this.has('disks') && random.fork(name).chance(overrides[name] ?? STORAGE_FEATURES[name]))
+        this.drawn.add(name);
     this.settings = settings({
       ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
       ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
       ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
     });
-    this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : 'tree'];
+    this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : defaultStrategy(false)];
     const min = drawFrom(random, [1, 5, 50]);
     const max = (this.maxBaseDelayMs = this.has('reordering') ? min + 1 + random.below(40) : min);
     this.linkFaults = [{ kind: 'delay', distribution: 'uniform', min, max }, ...this.drawOtherLinkFaults()];
+  }
+
+  /** The internal cluster name, as the testbed derives it from a user's options. */
+  get cluster(): string | undefined {
+    const cluster = this.has('cluster') ? 'simulation' : undefined;
+    return clusterOf({ ...EMPTY_SCENARIO, cluster, course: this.has('course mode') });
   }
 
   has(feature: Feature): boolean {

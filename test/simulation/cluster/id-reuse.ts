@@ -1,7 +1,7 @@
-// The part of the oracle that applies only in the default mode, in which all runs of a node share one sequence of IDs.
+// The part of the oracle that applies only in the course mode, in which all runs of a node share one sequence of IDs.
 //
 // A node that has lost its state may assign an ID again. The guarantees exclude the messages with such an ID, and the
-// node may republish the messages of that run. All other messages are checked as strictly as in a cluster.
+// node may republish the messages of that run. All other messages are checked as strictly as with epochs.
 
 import type { IdRange } from '../../../src/core/protocol/packet.js';
 import type { Identity } from '../../support/history-checker.js';
@@ -18,7 +18,7 @@ interface Sequence {
 }
 
 export class IdReuse {
-  /** The sequences by node name. Empty in a cluster. */
+  /** The sequences by node name. Empty unless the nodes run in the course mode. */
   private readonly sequences = new Map<string, Sequence>();
 
   onStarted(name: string, hasLostState: boolean): void {

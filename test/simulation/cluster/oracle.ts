@@ -6,7 +6,7 @@
 // - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
 // - `false failure`: the load that features.ts draws causes no failure report by itself.
 // - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
-// - `ID recovery`: in the default mode, a node reuses no ID that its neighbors report in time (see also id-reuse.ts).
+// - `ID recovery`: in the course mode, a node reuses no ID that its neighbors report in time (see also id-reuse.ts).
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
@@ -144,8 +144,9 @@ export class Oracle {
     if (live.next < log.visibleCount || (entries === undefined && lost.some(isAcknowledgedOwn)))
       this.report.fail('history', `${name} lost durable entries in a restart`);
     const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
-    if (this.features.has('default mode')) this.observeIds(node, entries !== undefined);
-    else if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
+    if (this.features.has('course mode')) this.observeIds(node, entries !== undefined);
+    else if (predecessor !== undefined && epochOf(origin) !== '')
+      this.checker.onEpochStarted(toEpochName(origin), predecessor);
     this.readFromBeginning(node);
     // Intercept the entries, because a log may evict them in the step that appends them.
     const append = live.append.bind(live);
@@ -155,7 +156,7 @@ export class Oracle {
     };
   }
 
-  /** Records the IDs that a node in the default mode assigns to messages and route rumors. */
+  /** Records the IDs that a node in the course mode assigns to messages and route rumors. */
   private observeIds(node: number, hasLostState: boolean): void {
     const core = this.network.node(node);
     const { log, name } = core;
@@ -322,11 +323,11 @@ export class Oracle {
   }
 
   /**
-   * Observes a private message just before its destination logs it. In the default mode, a node removes the ID if the
+   * Observes a private message just before its destination logs it. In the course mode, a node removes the ID if the
    * next hop has not announced its capabilities yet. The destination then cannot recognize a second copy.
    */
   onPrivatePacket({ text, id }: PrivateMessage): void {
-    if (!this.features.has('default mode')) return;
+    if (!this.features.has('course mode')) return;
     if (id === 0 || id !== this.privateIds.get(text)) this.privateRecipients.delete(text);
     this.privateIds.set(text, id);
   }
@@ -561,7 +562,7 @@ export class Oracle {
 
   /** Returns whether a node that has deleted a message may also have removed its origin, and then causes no gap. */
   private mayExpire({ publishedAt }: Message, now = this.network.now): boolean {
-    if (this.features.has('default mode')) return false;
+    if (this.features.has('course mode')) return false;
     return now + this.agedMs + EXPIRY_MARGIN_MS - publishedAt > this.features.settings.originExpiry;
   }
 
@@ -583,7 +584,7 @@ function hasPassed({ entries }: Log, wanted: Message): boolean {
   return entries.some(({ message, gap }) => message === wanted || (gap !== undefined && covers(gap, wanted)));
 }
 
-/** In the default mode, a node has a single sequence of IDs, so its name stands for the epoch. */
+/** In the course mode, a node has a single sequence of IDs, so its name stands for the epoch. */
 function toEpochName(origin: string): EpochName {
   return { origin: nodeNameOf(origin), epoch: epochOf(origin) || origin };
 }

@@ -5,6 +5,7 @@ export type Property =
   | 'only copy'
   | 'needless gap'
   | 'false failure'
+  | 'false conflict'
   | 'history'
   | 'ID recovery'
   | 'route rumors'
@@ -14,6 +15,7 @@ export type Property =
   | 'private messages'
   | 'download'
   | 'replicas'
+  | 'after healing'
   | 'membership'
   | 'encryption'
   | 'progress';

@@ -1,6 +1,6 @@
 // Checks that no node makes up a route rumor, which would hide a message without a gap.
 //
-// Every route rumor that a node receives must have been issued by its origin. Outside a cluster, it may also be the
+// Every route rumor that a node receives must have been issued by its origin. In the course mode, it may also be the
 // placeholder for an ID that its origin has lost. The swarm has no course nodes, so no other placeholder is allowed.
 
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';

@@ -1,7 +1,8 @@
-// One run of the swarm simulation, either of a cluster or of nodes in the default mode.
+// One run of the swarm simulation, with plain nodes, a cluster or nodes in the course mode.
 //
 // The seed determines the features (features.ts), the topology and a sequence of actions that those features allow.
-// Finally, all faults are healed and the cluster must converge. The oracle (oracle.ts) observes the whole run.
+// Finally, all faults are healed and the network must converge and serve new requests. The oracle (oracle.ts) observes
+// the whole run.
 
 import { createHash } from 'node:crypto';
 import { epochOf } from '../../../src/core/protocol/epoch.js';
@@ -18,7 +19,7 @@ import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
 import { linksBetween } from '../../support/graphs.js';
 import { Delays } from './delays.js';
-import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine } from './features.js';
+import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine, type Setup } from './features.js';
 import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
@@ -66,6 +67,8 @@ class Swarm {
   private readonly report = new Report(() => this.network.now);
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
   private readonly hash = createHash('sha1');
+  /** The nodes whose wall clock was set back. The messages of their earlier runs can look newer than their start. */
+  private readonly rewoundNodes = new Set<number>();
   private partitionId: string | undefined;
   private publishedCount = 0;
   /** Time by which all wall clocks have been moved forward, in milliseconds. */
@@ -74,9 +77,9 @@ class Swarm {
   private pendingCalls = 0;
   private encryptedBytes = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, setup: Setup) {
     const random = (this.random = new Random(seed).fork('actions'));
-    const features = (this.features = new Features(new Random(seed).fork('features')));
+    const features = (this.features = new Features(new Random(seed).fork('features'), setup));
     for (let count = 3 + random.below(3); count > 0; count--) this.addMachine();
     const nodes = this.machines.map(({ node }) => node);
     this.faults = new ActiveFaults(
@@ -90,7 +93,7 @@ class Swarm {
       : drawFrom(random, ['line', 'ring', 'star', 'complete']);
     this.network = EmulatedEngine.open({
       seed,
-      cluster: features.has('default mode') ? undefined : 'simulation',
+      cluster: features.cluster,
       encrypted: features.has('encryption'),
       membership: features.has('membership') ? { seeds: topology === undefined ? [`n${SEED_NODE}`] : [] } : undefined,
       settings: features.settings,
@@ -135,6 +138,7 @@ class Swarm {
     await this.checkConvergence();
     if (features.has('replacement of every member')) await this.replaceEveryMember();
     if (features.has('age limits')) await this.checkAgeLimits();
+    await this.checkServices();
     this.oracle.finish();
     if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
       report.fail(
@@ -194,7 +198,7 @@ class Swarm {
   private observeNetwork(): void {
     const { network } = this;
     network.observe({
-      wants: (kind) => kind === 'member' || kind === 'join-refused' || kind === 'private',
+      wants: (kind) => kind === 'member' || kind === 'join-refused' || kind === 'private' || kind === 'name-conflict',
       onEvent: (_at, node, event) => this.onEvent(node, event),
       onNodeChange: (_at, node, change) => this.retention.onNodeChange(node, change),
       onLinkChange: () => this.reachability.update(),
@@ -214,6 +218,8 @@ class Swarm {
 
   private onEvent(node: number, event: NodeEvent): void {
     if (event.kind === 'private') this.oracle.onPrivatePacket(event.message);
+    if (event.kind === 'name-conflict' && !this.features.has('course mode') && !this.rewoundNodes.has(node))
+      this.report.fail('false conflict', `n${node} reported a name conflict with its own earlier run`);
     if (event.kind === 'join-refused') this.report.fail('membership', `n${node} was refused: ${event.reason}`);
     if (event.kind !== 'member' || event.reason === 'joined') return;
     this.report.note('member', `n${node} reports ${event.member.name} as ${event.reason}`);
@@ -365,8 +371,8 @@ class Swarm {
     const marker = disk?.progress;
     if (kind !== 'restart') disk?.replace(backup?.disk ?? new Map());
     if (this.features.has('changing limits') && this.random.chance(0.5)) this.changeLimits(node);
-    // In the default mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
-    const mayKeepMarker = kind !== 'restart' && this.features.has('default mode');
+    // In the course mode, the progress marker lists the used IDs. It survives only if just the log was replaced.
+    const mayKeepMarker = kind !== 'restart' && this.features.has('course mode');
     if (disk !== undefined && mayKeepMarker && !this.random.chance(0.5)) disk.progress = marker;
     await this.network.restart(node, 'lost');
     this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : (backup?.entries ?? []));
@@ -429,6 +435,7 @@ class Swarm {
     const ms = this.features.drawClockOffset() - this.machineOf(node).clockOffsetMs;
     this.report.note('clock step', `the clock of n${node} steps by ${formatTime(ms)}`);
     this.machineOf(node).clockOffsetMs += ms;
+    if (ms < 0) this.rewoundNodes.add(node);
     this.retention.onClockStep(node, ms);
   }
 
@@ -503,6 +510,33 @@ class Swarm {
     for (const node of this.reachability.active) oracle.readFromBeginning(node);
     await this.waitUntil(() => oracle.listUnread().length === 0, 500);
     for (const problem of oracle.listUnread()) report.fail('reading', problem);
+  }
+
+  /**
+   * Requires a private message, a download and a wait for replicas to succeed, one after the other. The wait comes last
+   * because its message would refresh the routes that the faults have left behind.
+   */
+  private async checkServices(): Promise<void> {
+    const { workloads, report } = this;
+    // A disk stays full until some time after its first failed write, which may not have happened yet.
+    const { active } = this.reachability;
+    if (this.features.has('full disks')) {
+      for (const node of active) this.diskOf(node).freeSpace();
+      await this.waitUntil(() => active.every((node) => this.network.logDisks?.of(node)?.full === undefined), 100);
+    }
+    workloads.requireSuccess();
+    for (const start of [
+      (node: number) => workloads.sendPrivateMessage(node),
+      (node: number) => workloads.download(node),
+      (node: number) => this.publish(node, 1, undefined, true),
+    ]) {
+      const goal = workloads.completedCount + 1;
+      start(drawFrom(this.random, active));
+      await this.waitUntil(() => workloads.completedCount === goal, 100);
+      if (workloads.completedCount === goal) continue;
+      const [operation] = workloads.listOwed();
+      return report.fail('after healing', operation?.describe() ?? 'an operation could not start');
+    }
   }
 
   private async checkAgeLimits(): Promise<void> {
@@ -587,7 +621,7 @@ class Swarm {
   }
 }
 
-/** Runs one simulation. The same seed reproduces the same run. */
-export function simulateSwarm(seed: number): Promise<SwarmResult> {
-  return new Swarm(seed).run();
+/** Runs one simulation. The same arguments reproduce the same run. */
+export function simulateSwarm(seed: number, setup: Setup): Promise<SwarmResult> {
+  return new Swarm(seed, setup).run();
 }

@@ -1,6 +1,6 @@
 // The clients of the swarm simulation that do more than broadcast: they send private messages, download files, and wait
 // for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down. The one
-// exception is described at `isStarved`.
+// exception is described at `isStarved`. After `requireSuccess`, nothing excuses a failure.
 
 import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
 import type { Download } from '../../../src/core/files/download.js';
@@ -27,6 +27,9 @@ interface Operation {
 }
 
 export class Workloads {
+  /** Number of operations that have succeeded. */
+  completedCount = 0;
+  private isStrict = false;
   private readonly pending = new Set<Operation>();
   private count = 0;
   private readonly downloads: Download[] = [];
@@ -41,6 +44,36 @@ export class Workloads {
     private readonly oracle: Oracle,
     private readonly report: Report,
   ) {}
+
+  /** Abandons the unfinished operations, and disables all exemptions for later operations. */
+  requireSuccess(): void {
+    this.pending.clear();
+    this.isStrict = true;
+  }
+
+  /** Sends one private message as SendMessage does, which first discovers a route if necessary. */
+  sendPrivateMessage(node: number): void {
+    const { network, oracle } = this;
+    const to = this.drawOther(node);
+    if (to === undefined) return;
+    const text = `<private ${++this.count}>`;
+    let problem = 'it has not arrived';
+    const send = (): void => {
+      try {
+        network.act(node, ({ services }) => services.sendPrivate(text, `n${to}`));
+      } catch (error) {
+        if (!(error instanceof PeersterError)) throw error;
+        problem = error.message;
+      }
+    };
+    const sendAfterStep = (): void => void network.time.at(network.now, send);
+    this.report.note('private messages', `n${node} sends a private message to n${to}`);
+    if (!network.act(node, ({ services }) => services.findRoute(`n${to}`, sendAfterStep))) send();
+    this.add('private messages', {
+      poll: () => oracle.privateRecipients.has(text),
+      describe: () => `the private message from n${node} to n${to} failed: ${problem}`,
+    });
+  }
 
   /** Sends private messages to one node at once, until the sender refuses a message. */
   sendPrivateBurst(node: number): void {
@@ -72,7 +105,9 @@ export class Workloads {
     const source = this.drawOther(node);
     if (source === undefined) return;
     const name = `file ${++this.count}`;
-    const bytes = seededBytes(drawFrom(this.random, [100, 20_000, 150_000]), this.count);
+    // Each chunk overflows a small queue, so the largest file can need more time than a run allows after healing.
+    const maxBytes = this.isStrict && this.features.has('small queues') ? 20_000 : 150_000;
+    const bytes = seededBytes(drawFrom(this.random, [100, 20_000, maxBytes]), this.count);
     const { metahash } = network.act(source, ({ files }) =>
       files.share((network.fileDisk(source) as MemoryDisk).index(name, bytes)),
     );
@@ -106,6 +141,7 @@ export class Workloads {
       const count = request.count();
       if (count > 0 && count > oracle.countSavedCopies(text, node))
         report.fail('replicas', `n${node} counts ${count} more replicas of its message ${id}, but fewer were saved`);
+      if (this.isStrict) return count >= Math.max(1, wanted);
       return count >= Math.min(wanted, core.neighbors.length) || oracle.isDiscardedAnywhere(text);
     };
     this.add('replicas', {
@@ -120,11 +156,16 @@ export class Workloads {
 
   /** Call this method after `Oracle.poll`. */
   poll(): void {
-    for (const operation of this.pending) if (operation.poll()) this.pending.delete(operation);
+    for (const operation of this.pending) {
+      if (!operation.poll()) continue;
+      this.pending.delete(operation);
+      this.completedCount++;
+    }
   }
 
   /** Returns the unfinished operations that no fault excuses. */
   listOwed(): readonly Operation[] {
+    if (this.isStrict) return [...this.pending];
     return [...this.pending].filter((each) => this.reachability.isFaultlessSince(each.startedAt) && !each.isExempt?.());
   }
 

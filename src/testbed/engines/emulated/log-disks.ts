@@ -359,7 +359,8 @@ export class VirtualLogDisk implements LogDisk {
     this.files.get(name)?.flipSyncedBit(at, bit);
   }
 
-  private freeSpace(): void {
+  /** Makes the disk's whole capacity available again. */
+  freeSpace(): void {
     this.freeBytes = this.behavior.capacity;
     this.reserved.releasedBytes = 0;
     this.isCleanupScheduled = false;
