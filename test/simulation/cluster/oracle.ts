@@ -57,7 +57,7 @@ interface Message extends CheckedMessage {
   reportingStopAt?: number;
 }
 
-/** One entry of a log. An entry has a message, a gap or the text of a private message. */
+/** One entry of a log. An entry has a message, a gap or the text of a private message, unless it is unidentified. */
 export interface Entry {
   readonly message?: Message;
   readonly gap?: CheckedGap;
@@ -68,6 +68,8 @@ export interface Entry {
   /** Number of entries that were saved when this entry was appended. */
   readonly savedBefore: number;
   isDamaged?: boolean;
+  /** Whether the entry was damaged in a backup, which has no index, and no later record of its epoch reveals its ID. */
+  readonly mayBeUnidentified?: boolean;
   /** Whether a client has received a gap in place of the damaged message. */
   isUnrepaired?: boolean;
 }
@@ -118,7 +120,13 @@ export class Oracle {
 
   /** Returns a copy of the entries of a node's log, to accompany a backup of its disk. */
   copyEntries(node: number): readonly Entry[] {
-    return this.logOf(node).entries.map((entry) => ({ ...entry }));
+    const { entries, visibleCount } = this.logOf(node);
+    const hasSuccessor = (position: number, epoch: string | undefined): boolean =>
+      entries.slice(position + 1, visibleCount).some(({ message, isDamaged }) => !isDamaged && message?.epoch === epoch);
+    return entries.map((entry, position) => ({
+      ...entry,
+      ...(entry.isDamaged && { mayBeUnidentified: !hasSuccessor(position, entry.message?.epoch) }),
+    }));
   }
 
   /** Starts to observe a node. `entries` are those of a new or replaced disk, and undefined if the disk is intact. */
@@ -216,6 +224,12 @@ export class Oracle {
     const entry = this.logOf(node).entries[position] as Entry;
     const { message } = entry;
     if (content !== undefined && textOf({ content }) === entry.privateText) return;
+    if (entry.mayBeUnidentified && gap !== undefined && origin === '') {
+      // The node has no trace of the message anymore, so it must fetch the message again.
+      const { at, savedBefore } = entry;
+      this.logOf(node).entries[position] = { at, savedBefore, isOwn: false, mayBeUnidentified: true };
+      return;
+    }
     const isSameOrigin = toEpochName(origin).epoch === (message ?? entry.gap)?.epoch;
     if (isSameOrigin && id === (message?.id ?? entry.gap?.lastId)) {
       if (content === undefined ? gap?.firstId === entry.gap?.firstId : textOf({ content }) === message?.text) return;
@@ -434,9 +448,10 @@ export class Oracle {
     const retained = this.listRetained(node).map(({ message }) => message);
     // A drain covers the messages that the node had when it began to stop, and those that stopping neighbors send later.
     // The sender of any other message must report that message in its own stop.
-    const isReportedBySender = ({ reportingStopAt = 0, receivedAt }: Message): boolean => {
+    const isReportedBySender = ({ reportingStopAt = Number.NEGATIVE_INFINITY, receivedAt }: Message): boolean => {
       const at = receivedAt.get(node) as number;
-      return startedAt < at && at <= reportingStopAt;
+      // A message that was sent just before its sender began to stop arrives after that time.
+      return startedAt < at && at <= reportingStopAt + this.delays.maxRoundTripMs / 2;
     };
     const stranded = retained.filter((message) => isStranded(message) && !isReportedBySender(message));
     const remaining = others.filter((other) => !this.reachability.stopping.has(other.node));
