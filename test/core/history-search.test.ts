@@ -65,6 +65,15 @@ test('a search does not dial a member again that has discarded more rumors, even
   expect([conclude(500, [10]), dialed]).toEqual([false, [2, 2]]);
 });
 
+test('a search still considers a member that has lost only the missing ID since its offer', () => {
+  const { context, searches, dialed, sweep, conclude } = startSearch();
+  searches.fire(context.now);
+  searches.onOffer([{ origin: 'Ann', firstId: 1, nextId: 1_000, publishedAt: undefined }], peer(1));
+  expect(conclude(10, [1])).toBe(false);
+  sweep();
+  expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
+});
+
 test('a search keeps dialing a live member that has offered older rumors', () => {
   const { context, dialed, sweep, conclude } = startSearch();
   sweep();
