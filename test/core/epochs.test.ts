@@ -123,7 +123,7 @@ describe('the order of epochs', () => {
     expect(dropsOf(member().receive(a, invalid))).toEqual(['bad-epoch']);
   });
 
-  test('a node outside a cluster enforces the length limit of request IDs', () => {
+  test('a node in the course mode enforces the length limit of request IDs', () => {
     const { cluster } = message(1, 1, { requestId: 'r'.repeat(LIMITS.requestIdLength + 1) });
     const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x', undefined, cluster));
     expect(dropsOf(node)).toEqual(['bad-epoch']);

@@ -142,7 +142,7 @@ describe('the link handshake', () => {
     expect(seed.node.neighbors).toEqual([]);
   });
 
-  test('is ignored outside a cluster', () => {
+  test('is ignored in the course mode', () => {
     const node = new NodeHarness().receive(a, HELLO, keepalive(1, 1, 1));
     expect([node.takeSent(), dropsOf(node)]).toEqual([[], ['unknown-kind', 'unknown-kind']]);
   });

@@ -46,7 +46,7 @@ test('a node with a full disk logs the error, exits with status 1 and keeps ever
   // Limit the file size to 64 blocks (of 512 or 1,024 bytes, depending on the shell). Ignore SIGXFSZ so that the write
   // fails instead of killing the node.
   const limited = `trap '' XFSZ; ulimit -f 64; exec "$0" "$@"`;
-  const flags = ['-name=alice', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', data];
+  const flags = ['-name=alice', '-UIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', data];
   const node = programs.run('sh', ['-c', limited, process.execPath, PROGRAM, 'node', ...flags]);
   const connection = connect((await node.ready()).uiAddress);
   const responses: Responses = new Map();
@@ -100,7 +100,7 @@ test('a node with a 128 MB heap receives 150 MB of rumors, warns once about evic
   timeout: 300_000,
 }, async () => {
   const [ui, gossip] = (await freePorts(2)) as [number, number];
-  const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small'];
+  const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small', '--course'];
   // Discard stdout, because the node prints the full text of every rumor.
   const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
     stdio: ['ignore', 'ignore', 'pipe'],

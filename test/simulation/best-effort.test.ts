@@ -71,7 +71,7 @@ class TestNetwork {
 }
 
 describe.each([
-  { mode: 'outside a cluster', isCluster: false },
+  { mode: 'in the course mode', isCluster: false },
   { mode: 'in a cluster', isCluster: true },
 ])('best-effort messages $mode', { tags: ['slow'] }, ({ isCluster }) => {
   test('cross a relay in a burst, and enter no log', () => {

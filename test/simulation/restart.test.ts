@@ -77,7 +77,7 @@ function createFaults(): ActiveFaults {
   ]);
 }
 
-describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the %s strategy', (strategy) => {
+describe.each(['tree', 'mongering'] as const)('a node in the course mode with the %s strategy', (strategy) => {
   test.for([1, 3])(
     'continues with the next ID if it restarts without its data shortly after message %i',
     { tags: ['slow'] },
@@ -111,7 +111,7 @@ describe.each(['tree', 'mongering'] as const)('a node outside a cluster with the
   );
 });
 
-describe('a node outside a cluster', () => {
+describe('a node in the course mode', () => {
   test('does not reuse the ID of a recent message that its nearest neighbor has missed', async () => {
     for (const delayMs of RESTART_DELAYS_MS) {
       const faults = createFaults();

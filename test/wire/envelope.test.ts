@@ -74,7 +74,7 @@ describe('the cluster envelope', () => {
     ['a prefix of its name', 'red2', RED, 'wrong-cluster', 'the same --cluster'],
     ['no envelope', 'red', RUMOR, 'wrong-cluster', 'start the sender with --join=SEED --cluster=red'],
     [
-      'an envelope outside a cluster',
+      'an envelope in the course mode',
       undefined,
       RED,
       'wrong-cluster',

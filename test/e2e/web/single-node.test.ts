@@ -17,7 +17,7 @@ test('the web UI of a standalone node never calls NetworkService, regardless of 
     pages.stopCollectingErrors();
     await programs.killAll();
   });
-  const node = programs.start(['node', '-UIPort=0', '-GUIPort=0', '-gossipAddr=127.0.0.1:0', '-name=solo', '-ready']);
+  const node = programs.start(['node', '-UIPort=0', '-GUIPort=0', '--gossip-addr=127.0.0.1:0', '-name=solo', '-ready']);
   const { webUrl: url = '' } = await node.ready();
   const asked: string[] = [];
   page.on('request', (request) => void asked.push(request.url()));
@@ -38,7 +38,7 @@ test('the web UI offers no controls that a read-only token cannot use', async ({
   });
   const [file, token] = [join(directory.path, 'tokens'), 'r'.repeat(32)];
   writeFileSync(file, `read ${token}\n`, { mode: 0o600 });
-  const flags = ['-UIPort=0', '-GUIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', `-token-file=${file}`];
+  const flags = ['-UIPort=0', '-GUIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', `-token-file=${file}`];
   const { webUrl } = await programs.start(['node', ...flags]).ready();
   await page.goto(`${webUrl}/?token=${token}`);
   await page.getByText('Read-only access').waitFor();

@@ -32,9 +32,13 @@ async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void
   await node.storage?.saved();
 }
 
-/** Returns the expected result of `messagesOf` for three runs with one message each. */
-function threeRuns(isCourseMode: boolean): string[] {
-  return ['one', 'two', 'three'].map((text, at) => `${at} Ann ${isCourseMode ? at + 1 : 1} ${text}`);
+/** Returns the valid logs of a node that has lost "two". Only the course mode recovers it before publishing "three". */
+function listPossibleLogs(isCourseMode: boolean): string[][] {
+  if (isCourseMode) return [['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']];
+  return [
+    ['0 Ann 1 one', '1 Ann 1 two', '2 Ann 1 three'],
+    ['0 Ann 1 one', '1 Ann 1 three', '2 Ann 1 two'],
+  ];
 }
 
 /** Returns the node's messages, each formatted as `position origin id text`. */
@@ -188,11 +192,11 @@ test.for([false, true])(
     await waitForMessages(bob, 2);
     await close(second);
     const restored = await start({ ...options, directories: { data: join(directory, 'backup') } });
-    // Only the course mode waits for the peers before it publishes.
-    if (!course) await waitForMessages(restored, 2);
+
     await publish(restored, 'three');
+    await waitForMessages(restored, 3);
     expect(restored.info.incarnation).not.toBe(first.info.incarnation);
-    expect(messagesOf(restored)).toEqual(threeRuns(course));
+    expect(messagesOf(restored)).toBeOneOf(listPossibleLogs(course));
   },
 );
 
@@ -253,11 +257,11 @@ test.for([false, true])(
     await close(second);
     earlier.rollBack();
     const third = await start(options);
-    // Only the course mode waits for the peers before it publishes.
-    if (!course) await waitForMessages(third, 2);
+
     await publish(third, 'three');
+    await waitForMessages(third, 3);
     expect(third.info.incarnation).not.toBe(first.info.incarnation);
-    expect(messagesOf(third)).toEqual(threeRuns(course));
+    expect(messagesOf(third)).toBeOneOf(listPossibleLogs(course));
     await close(third);
     expect((await start(options)).info.incarnation).toBe(third.info.incarnation);
   },

@@ -122,7 +122,9 @@ export class Oracle {
   copyEntries(node: number): readonly Entry[] {
     const { entries, visibleCount } = this.logOf(node);
     const hasSuccessor = (position: number, epoch: string | undefined): boolean =>
-      entries.slice(position + 1, visibleCount).some(({ message, isDamaged }) => !isDamaged && message?.epoch === epoch);
+      entries
+        .slice(position + 1, visibleCount)
+        .some(({ message, isDamaged }) => !isDamaged && message?.epoch === epoch);
     return entries.map((entry, position) => ({
       ...entry,
       ...(entry.isDamaged && { mayBeUnidentified: !hasSuccessor(position, entry.message?.epoch) }),
