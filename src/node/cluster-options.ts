@@ -9,7 +9,7 @@ export interface ClusterOptions {
   /**
    * Whether the node uses the packets of the EPFL course (CS-438), with mongering as the default strategy. A restart can
    * then lose messages; see docs/concepts/course-mode.md. Simple mode and `extensions: false` imply this option, and it
-   * cannot be combined with the cluster options. Defaults to false.
+   * cannot be combined with the cluster options.
    */
   readonly course?: boolean | undefined;
   /**
@@ -53,7 +53,7 @@ export function resolveClusterOptions(
   hasPeers: boolean,
   courseFeature: string | undefined,
 ): { readonly cluster: string | undefined; readonly membership: boolean } {
-  const { course = false, join = [], tags = {} } = options;
+  const { course, join = [], tags = {} } = options;
   const name = findClusterName(options);
   const hasSeeds = join.length > 0;
   const membership = options.membership ?? (hasSeeds || (name !== undefined && !hasPeers));
@@ -61,6 +61,8 @@ export function resolveClusterOptions(
     throw invalidSetting(
       '--course cannot be combined with --join, --membership, --cluster or --cluster-key, because course nodes cannot join a cluster; remove --course or those options',
     );
+  if (course === false && name === undefined && courseFeature !== undefined)
+    throw invalidSetting(`${courseFeature} requires the course mode; remove it or --course=false`);
   if (membership && name === undefined) throw invalidSetting(`--membership requires a cluster; add ${JOIN_ADVICE}`);
   if (!membership && hasSeeds)
     throw invalidSetting('--join cannot be combined with --membership=false; use --peers for fixed neighbors');

@@ -41,11 +41,7 @@ export function courseRequiredError(feature: string, cluster: string): PeersterE
 }
 
 /** Throws INVALID_SETTING if this configuration requires the course mode but `cluster` is defined. */
-export function validateClusterMember(
-  cluster: string | undefined,
-  changes: Partial<Settings>,
-  isSimple: boolean,
-): void {
+export function validateModeFeatures(cluster: string | undefined, changes: Partial<Settings>, isSimple: boolean): void {
   const feature = findCourseFeature(changes, isSimple);
   if (cluster !== undefined && feature !== undefined) throw courseRequiredError(feature, cluster);
 }

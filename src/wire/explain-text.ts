@@ -1,5 +1,6 @@
 // Formats the output of `explain` as text, either as a one-line summary or as a field-by-field listing.
 
+import { isNamedCluster } from '../core/protocol/cluster.js';
 import { type EncryptedDatagram, type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
 import { describeJsonMessage, type JsonPacket, parseJsonPacket } from './json-packets.js';
 
@@ -119,7 +120,8 @@ function dialectLine({ senderDialect, capabilities, dialect }: Explanation): str
 }
 
 function dispositionLine({ disposition, cluster }: Explanation): string {
+  const receivers = isNamedCluster(cluster) ? ` in cluster "${cluster}"` : ' by plain nodes';
   return disposition.dropped
     ? `dropped: ${disposition.reason}: ${disposition.message}`
-    : `accepted${cluster === undefined ? '' : ` in cluster "${cluster}"`}: ${disposition.kind}`;
+    : `accepted${cluster === undefined ? '' : receivers}: ${disposition.kind}`;
 }

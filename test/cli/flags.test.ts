@@ -415,6 +415,10 @@ describe('the cluster flags of peerster node', () => {
     expect(() => parseNode(`--course ${flag}`)).toThrow('--course cannot be combined with');
   });
 
+  test.for(['--simple', '--set=extensions=false'])('rejects --course=false with %s', (flag) => {
+    expect(() => parseNode(`--course=false ${flag}`)).toThrow('requires the course mode');
+  });
+
   test('rejects the cluster name of plain nodes', () => {
     expect(() => parseNode(`--cluster=${PLAIN_CLUSTER}`)).toThrow('invalid cluster name');
   });

@@ -436,7 +436,7 @@ describe('Deduplicator', () => {
     expect(delivered.join(' | ')).toBe(expected);
   });
 
-  test('Deduplicator accepts a repeated ID outside a cluster, even with the same text', () => {
+  test('Deduplicator accepts a repeated ID in the course mode, even with the same text', () => {
     const seen = new Deduplicator(true);
     const rumor = { ...message('a', 1, 0), epoch: undefined };
     seen.add(rumor);

@@ -65,7 +65,7 @@ describe('a node with a cluster name', () => {
 
   test.for([
     ['red', 'blue', 'was created in cluster "red" and cannot be used in cluster "blue"'],
-    ['red', undefined, 'cannot be used in the default mode; start the node with --cluster=red'],
+    ['red', undefined, 'cannot be used in the default mode without a cluster; start the node with --cluster=red'],
     [undefined, 'red', 'start the node without cluster options'],
   ] as const)('a data directory of cluster %s refuses cluster %s and stays usable', async ([first, second, error]) => {
     const directories = { data: newDirectory() };

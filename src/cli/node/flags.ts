@@ -44,7 +44,7 @@ const OPTION_GROUPS = {
       '-gossipAddr',
       new Option(
         '--gossip-addr <ip:port>',
-        'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port',
+        'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port; the alias also implies --course',
       ),
     ).default('127.0.0.1:5000'),
     new Option(
@@ -81,7 +81,7 @@ const OPTION_GROUPS = {
   'Protocol options:': [
     new Option(
       '--course',
-      "use the EPFL course's packets, mongering and printed lines; a restart can then lose messages (see docs/concepts/course-mode.md); implied by --simple, --set=extensions=false and the spelling -gossipAddr",
+      "use the EPFL course's packets, mongering and printed lines; a restart can then lose messages (see docs/concepts/course-mode.md); implied by --simple, --set=extensions=false and, unless a cluster option is given, the spelling -gossipAddr",
     ),
     new Option(
       '--strategy <strategy>',
@@ -362,7 +362,7 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
   // The course's scripts have no --course, but they all use its spelling of the gossip address.
   const isCourseScript =
     isAliasUsed(parser, '-gossipAddr') && findClusterName(requested) === undefined && !requested.membership;
-  const course = readBoolean(parser, 'course') ?? isCourseScript;
+  const course = readBoolean(parser, 'course') ?? (isCourseScript || undefined);
   const changes = parseSettings(flags.set);
   const courseFeature = findCourseFeature(changes, flags.simple === true || flags.strategy === 'simple');
   const { cluster, membership } = withUsageErrors(() =>

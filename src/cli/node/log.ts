@@ -2,11 +2,13 @@
 //
 // `check`, `export` and `backup` only read the data directory, so they are safe while the node is running. `compact`
 // and `restore` lock the directory and fail if a node is using it.
+
 import { randomInt } from 'node:crypto';
 import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { toVisible } from '../../node/log-reader.js';
 import { checkDataVersion } from '../../node/storage/data-version.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
@@ -183,7 +185,8 @@ async function verifyLog(directory: string, { skipDamaged }: DamageFlags, io: Io
     cutBytes === 0
       ? ''
       : `; the last ${formatNumber(cutBytes)} bytes are an incomplete write that was never acknowledged`;
-  io.out(`The log is intact: ${messages} from ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
+  const names = new Set(Array.from(state.nextIds.keys(), nodeNameOf));
+  io.out(`The log is intact: ${messages} from ${formatCount(names.size, 'origin')}${rest}.\n`);
 }
 
 function checkLog(directory: string, flags: DamageFlags, io: Io): Promise<void> {

@@ -221,6 +221,7 @@ export const SETTING_DEFINITIONS = {
     type: 'duration',
     description:
       'Time that a node waits at startup for a Status from a peer before assigning its first rumor ID. ' +
+      'Applies only in the course mode. ' +
       'The Status shows which IDs the node used before it restarted. ' +
       'A node without peers does not wait. ' +
       'The node waits up to 25 times as long if its log may have lost data. ' +

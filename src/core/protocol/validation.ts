@@ -221,7 +221,7 @@ export function validateAttribute(name: AttributeName, value: string): void {
 export function plainTextRequiredError(): PeersterError {
   return new PeersterError(
     'INVALID_STATE',
-    'topics and binary payloads are not supported in the course mode, because course nodes cannot relay them; start every node without --course and with --gossip-addr instead of -gossipAddr, or remove "course" from the options of the network or library',
+    'topics and binary payloads are not supported in the course mode, because course nodes cannot relay them; remove the course option, or what implies it (-gossipAddr, external nodes, a profile, simple mode or extensions=false)',
   );
 }
 

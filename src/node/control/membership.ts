@@ -13,7 +13,7 @@ export function requireMembership({ membership, cluster }: Node): Membership {
   const flags = isNamedCluster(cluster) ? '--membership or --join=SEED' : '--join=SEED';
   throw new PeersterError(
     'INVALID_STATE',
-    `this node runs without membership; start it with ${flags} (in a test network, set "join" or "membership")`,
+    `this node runs without membership; start it with ${flags}${cluster === undefined ? ' and without --course' : ''} (in a test network, set "join" or "membership")`,
   );
 }
 

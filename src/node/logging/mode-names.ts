@@ -5,7 +5,7 @@ import { isNamedCluster } from '../../core/protocol/cluster.js';
 /** Returns a phrase that can follow "the node is in". */
 export function describeMode(cluster: string | undefined): string {
   if (cluster === undefined) return 'the course mode';
-  return isNamedCluster(cluster) ? `cluster "${cluster}"` : 'the default mode';
+  return isNamedCluster(cluster) ? `cluster "${cluster}"` : 'the default mode without a cluster';
 }
 
 /** Returns a phrase that can follow "start the node", and that moves a node from the mode `from` to the mode `to`. */

@@ -14,7 +14,7 @@ import { nodeCountProblem } from '../scenario/checks/scenario.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
-import { addedNodes, applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
+import { addedNodes, applyOverrides, hasExternalNodes, isCourseMode, type Scenario } from '../scenario/scenario.js';
 import type { ScenarioNode } from '../scenario/scenario-node.js';
 import { checkSettingsWithoutStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import { formatChangedSettings } from '../supervisor/built-program.js';
@@ -84,6 +84,7 @@ function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scen
   ];
   return [
     ...(isSelfOrganizing(scenario) ? memberFlags : ['--allow-attach']),
+    ...(isCourseMode(scenario) ? ['--course'] : []),
     `--strategy=${strategy ?? strategyOf(scenario)}`,
     `--set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
   ];

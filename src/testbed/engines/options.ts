@@ -6,7 +6,7 @@ import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import { courseRequiredError, validateClusterMember } from '../../node/option-checks.js';
+import { courseRequiredError, validateModeFeatures } from '../../node/option-checks.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import { type ExternalProgram, type ProgramAssignment, programForNode } from '../scenario/external/external-program.js';
@@ -155,7 +155,7 @@ export function checkClusterNode(
   if (cluster === undefined) return;
   if (programForNode(scenarioNode, programs) !== undefined) throw courseRequiredError('an external program', cluster);
   const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
-  validateClusterMember(cluster, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
+  validateModeFeatures(cluster, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
 }
 
 /** The membership options of one node. `seeds` has the names of the seeds other than the node itself. */

@@ -5,7 +5,7 @@ import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-
 import { invalidSetting } from '../../core/protocol/errors.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { describeUnusedSetting, findUnusedSettings, validateStrategySettings } from '../../node/option-checks.js';
-import { addedNodes, isCourseMode, type Scenario } from './scenario.js';
+import { addedNodes, hasExternalNodes, isCourseMode, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
 
 /** A part of a scenario that can set its own strategy and settings: a node, an override or the scenario itself. */
@@ -86,9 +86,21 @@ export function checkSettingsAffectStrategy(changes: Partial<Settings>, strategy
 export function collectScenarioNotes(...scenarios: readonly Scenario[]): string[] {
   return [
     ...new Set(
-      scenarios.flatMap((scenario) => [...scenario.notes, ...noteUnusedSettings(scenario), ...noteEarlyEnd(scenario)]),
+      scenarios.flatMap((scenario) => [
+        ...scenario.notes,
+        ...noteImpliedMode(scenario),
+        ...noteUnusedSettings(scenario),
+        ...noteEarlyEnd(scenario),
+      ]),
     ),
   ];
+}
+
+/** Points out that one setting has changed the mode of all nodes, for example in a sweep over that setting. */
+function noteImpliedMode(scenario: Scenario): string[] {
+  if (scenario.course || hasExternalNodes(scenario) || !isCourseMode(scenario)) return [];
+  if (strategiesOf(scenario).includes('simple')) return [];
+  return ['extensions=false puts all nodes in the course mode, whose default strategy is mongering'];
 }
 
 function noteUnusedSettings(scenario: Scenario): string[] {

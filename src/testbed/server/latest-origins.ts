@@ -1,10 +1,10 @@
-// Tracks the epoch in which each node of a cluster has published most recently, for requests that omit the epoch.
+// Tracks the epoch in which each node has published most recently, for requests that omit the epoch.
 
 import { hasEpoch, joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import { validateEpoch } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
 
-/** The origin under which each node of a cluster has published most recently. */
+/** The origin under which each node has published most recently. */
 export class LatestOrigins {
   private readonly byName = new Map<string, string>();
   /** Every origin that has published. A restarted node reports the publications in its stored log again. */

@@ -47,6 +47,6 @@ test.for([
 test("a node in the course mode refuses a plain node's data directory", async () => {
   await (await startNode('Ann', { directories: { data } })).close();
   await expect(startNode('Ann', { course: true, directories: { data } })).rejects.toThrow(
-    'was created in the default mode and cannot be used in the course mode; start the node without --course',
+    'was created in the default mode without a cluster and cannot be used in the course mode; start the node without --course',
   );
 });

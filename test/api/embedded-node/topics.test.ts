@@ -149,7 +149,7 @@ test('in the course mode, topics and binary payloads are refused with an error t
     () => list(client, 't'),
     () => ann.send(NUL),
   ];
-  for (const call of calls) await expect(call()).rejects.toThrow('without --course');
+  for (const call of calls) await expect(call()).rejects.toThrow('remove the course option');
 });
 
 test('a binary private message survives a restart, and a best-effort message reaches only the open watch', async () => {

@@ -9,7 +9,7 @@ import { LIMITS } from '../../../core/protocol/limits.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type Settings, settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
-import { courseRequiredError, validateClusterMember, validateClusterName } from '../../../node/option-checks.js';
+import { courseRequiredError, validateClusterName, validateModeFeatures } from '../../../node/option-checks.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { catchError } from '../catch-error.js';
 import { controlsNodes, planChurn } from '../churn/churn.js';
@@ -214,7 +214,7 @@ function* clusterProblems(scenario: Scenario): Generator<ScenarioProblem> {
   yield* catchProblems(scenario, () => validateClusterName(cluster));
   for (const where of programs) yield { where, message: courseRequiredError('an external program', cluster).message };
   const check = (where: object, part: Pick<Partial<NodeOverride>, 'strategy'>, own: Partial<Settings> = {}) =>
-    catchProblems(where, () => validateClusterMember(cluster, own, part.strategy === 'simple'));
+    catchProblems(where, () => validateModeFeatures(cluster, own, part.strategy === 'simple'));
   for (const part of [scenario, ...overrides]) yield* check(part, part, part.settings);
   for (const entry of timeline) if (entry.action.do === 'add') yield* check(entry, entry.action, entry.action.settings);
 }

@@ -16,7 +16,13 @@ import {
 } from '../../external/external-program.js';
 import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
 import { validateTestbedNodeName } from '../../node-name.js';
-import { EMPTY_SCENARIO, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
+import {
+  EMPTY_SCENARIO,
+  isCourseMode,
+  type NodeOverride,
+  type Scenario,
+  type ScenarioTopology,
+} from '../../scenario.js';
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';
 import { parseLatencyMatrix } from '../../topology/formats/latency-matrix.js';
@@ -516,12 +522,16 @@ const fields = record('a network definition', {
 /**
  * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
  */
-export const network: YamlSchema<Scenario> = transform(
-  checked(fields, (keys) => findClusterConfigConflict({ ...keys, course: selectsCourse(keys) })),
-  toScenario,
-);
+export const network: YamlSchema<Scenario> = transform(checked(fields, findModeConflict), toScenario);
 
 type ParsedKeys = NonNullable<ReturnType<typeof fields.read>>;
+
+/** Returns an error message if the keys that select the mode contradict each other. */
+function findModeConflict(keys: ParsedKeys): string | undefined {
+  if (keys.course === false && isCourseMode(toScenario(keys)))
+    return 'external programs, "profile", the simple strategy and "extensions: false" require the course mode; remove them or "course: false"';
+  return findClusterConfigConflict({ ...keys, course: selectsCourse(keys) });
+}
 
 function selectsCourse(keys: ParsedKeys): boolean {
   return keys.course === true || keys.profile !== undefined;
