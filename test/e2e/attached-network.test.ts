@@ -7,7 +7,7 @@ import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
-import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
+import { countRumors, openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -75,9 +75,9 @@ describe('AttachedEngine', () => {
     const id = faults.add({ on: { links: 'outOf', groups: [['n0']] }, fault: { kind: 'linkFailure' } });
     await engine.publish(0, 'never delivered');
     await engine.publish(1, 'I am heard');
-    expect(await engine.time.until(() => engine.nextId(0, 'n1') === 2 && lost.has(0), 10_000)).toBe(true);
-    expect([engine.nextId(1, 'n0'), [...lost]]).toEqual([1, [0]]);
+    expect(await engine.time.until(() => countRumors(engine, 0, 'n1') === 1 && lost.has(0), 10_000)).toBe(true);
+    expect([countRumors(engine, 1, 'n0'), [...lost]]).toEqual([0, [0]]);
     faults.remove(id);
-    expect(await engine.time.until(() => engine.nextId(1, 'n0') === 2, 10_000)).toBe(true);
+    expect(await engine.time.until(() => countRumors(engine, 1, 'n0') === 1, 10_000)).toBe(true);
   });
 });

@@ -32,7 +32,7 @@ import { runCommand } from '../support/run-command.js';
 import { runScenarioOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { testDeferredLinks } from '../testbed/engines/socket-contract.js';
-import { codeOf, eventuallyConverges, openTestEngine } from '../testbed/engines/test-engine.js';
+import { COURSE_MODE, codeOf, eventuallyConverges, openTestEngine } from '../testbed/engines/test-engine.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
@@ -41,7 +41,7 @@ const { NETWORK_ENGINE_PROCESSES: engine } = NetworkEngine;
 const seconds = (count: number) => toDuration(count * 1_000);
 
 const open = (program: ExternalProgram) => (options: EngineOptions) =>
-  ProcessEngine.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);
+  ProcessEngine.open({ ...options, ...COURSE_MODE, programs: [{ nodes: ['*'], program }] }, createLauncher);
 
 /**
  * The Go test node, or Peerster itself if Go is not installed. Go is preferred because a Node.js process takes 30 times

@@ -1,6 +1,8 @@
 // The contract tests of the `Engine` interface. Each engine's test file registers the suites that apply to that engine.
+// The tests run in the default mode. Tests of behavior that depends on the mode also run in the course mode.
 
 import { expect, test } from 'vitest';
+import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import type { NetworkObserver } from '../../../src/testbed/engines/network-observer.js';
@@ -8,13 +10,21 @@ import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
 import {
   advance,
+  COURSE_MODE,
   codeOf,
+  countRumors,
+  DEFAULT_MODE,
   eventuallyConverges,
   eventuallyReceives,
   IDEAL_LINKS,
   type OpenEngine,
   openTestEngine,
 } from './test-engine.js';
+
+const MODES = [
+  { mode: 'default', options: DEFAULT_MODE, idAfterRestart: 1 },
+  { mode: 'course', options: COURSE_MODE, idAfterRestart: 2 },
+];
 
 /**
  * Registers the full contract suite. The engine must apply `EngineOptions.behavior` to each datagram, and must be able
@@ -38,7 +48,7 @@ export function testEngineContract(open: OpenEngine): void {
     await Promise.all([engine.publish(0, 'one'), engine.publish(2, 'two')]);
     expect(await eventuallyConverges(engine)).toBe(true);
     for (const node of [0, 1, 2, 3]) {
-      const entries = engine.vector(node).map(({ identifier, nextId }) => `${identifier} ${nextId}`);
+      const entries = engine.vector(node).map(({ identifier, nextId }) => `${nodeNameOf(identifier)} ${nextId}`);
       expect(entries.toSorted()).toEqual(['n0 2', 'n2 2']);
     }
   });
@@ -50,7 +60,7 @@ export function testEngineContract(open: OpenEngine): void {
     const late = await engine.add({ name: 'late' });
     expect([late, engine.names[late], engine.state(late), [...engine.neighbors(late)]]).toEqual([4, 'late', 'up', []]);
     await advance(engine, 300);
-    expect(engine.nextId(late, 'n0')).toBe(1);
+    expect(countRumors(engine, late, 'n0')).toBe(0);
     await engine.link(late, 2);
     expect(await eventuallyReceives(engine, late, 'n0', 1)).toBe(true);
     await engine.publish(late, 'thanks');
@@ -65,7 +75,7 @@ export function testEngineContract(open: OpenEngine): void {
     expect([engine.areLinked(1, 0), [...engine.neighbors(0)]]).toEqual([false, []]);
     await engine.publish(0, 'meanwhile');
     await advance(engine, 1_500);
-    expect(engine.nextId(1, 'n0')).toBe(2);
+    expect(countRumors(engine, 1, 'n0')).toBe(1);
     await engine.link(1, 0);
     expect(await eventuallyReceives(engine, 1, 'n0', 2)).toBe(true);
   });
@@ -186,7 +196,7 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
     });
     expect(await engine.publish(1, 'hello')).toBe(1);
     for (const node of [0, 2, 3]) expect(await eventuallyReceives(engine, node, 'n1', 1)).toBe(true);
-    expect(accepted.map(([node, origin, id]) => `${node} ${origin} ${id}`).toSorted()).toEqual([
+    expect(accepted.map(([node, origin, id]) => `${node} ${nodeNameOf(origin)} ${id}`).toSorted()).toEqual([
       '0 n1 1',
       '1 n1 1',
       '2 n1 1',
@@ -202,30 +212,36 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
     expect(received.every(({ node, from }) => from !== undefined && engine.areLinked(node, from))).toBe(true);
   });
 
-  test('a node with storage restores its log after a crash, even if all its peers are down', async () => {
-    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', storage: RELIABLE_DISK });
-    await engine.publish(0, 'yours');
-    await engine.publish(1, 'mine');
-    expect(await eventuallyConverges(engine)).toBe(true);
-    await engine.control(1)?.storage?.saved();
-    for (const node of [0, 1]) await engine.crash(node);
-    await engine.restart(1, 'lost');
-    expect([await eventuallyReceives(engine, 1, 'n0', 1), await eventuallyReceives(engine, 1, 'n1', 1)]).toEqual([
-      true,
-      true,
-    ]);
-  });
+  test.each(MODES)(
+    'a node with storage restores its log after a crash, even if all its peers are down ($mode mode)',
+    async ({ options }) => {
+      const engine = await openTestEngine(open, { ...options, nodes: 2, topology: 'line', storage: RELIABLE_DISK });
+      await engine.publish(0, 'yours');
+      await engine.publish(1, 'mine');
+      expect(await eventuallyConverges(engine)).toBe(true);
+      await engine.control(1)?.storage?.saved();
+      for (const node of [0, 1]) await engine.crash(node);
+      await engine.restart(1, 'lost');
+      expect([await eventuallyReceives(engine, 1, 'n0', 1), await eventuallyReceives(engine, 1, 'n1', 1)]).toEqual([
+        true,
+        true,
+      ]);
+    },
+  );
 
-  test('a node that lost its state recovers its messages from a peer and continues its ID sequence', async () => {
-    const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
-    expect(await engine.publish(1, 'of my first life')).toBe(1);
-    expect(await eventuallyConverges(engine)).toBe(true);
-    await engine.crash(1);
-    await engine.restart(1, 'lost');
-    expect(await eventuallyReceives(engine, 1, 'n1', 1)).toBe(true);
-    expect(await engine.publish(1, 'of my second life')).toBe(2);
-    expect(await eventuallyReceives(engine, 0, 'n1', 2)).toBe(true);
-  });
+  test.each(MODES)(
+    'a node that lost its state recovers its message from a peer and continues with ID $idAfterRestart ($mode mode)',
+    async ({ options, idAfterRestart }) => {
+      const engine = await openTestEngine(open, { ...options, nodes: 2, topology: 'line' });
+      expect(await engine.publish(1, 'of my first life')).toBe(1);
+      expect(await eventuallyConverges(engine)).toBe(true);
+      await engine.crash(1);
+      await engine.restart(1, 'lost');
+      expect(await eventuallyReceives(engine, 1, 'n1', 1)).toBe(true);
+      expect(await engine.publish(1, 'of my second life')).toBe(idAfterRestart);
+      expect(await eventuallyReceives(engine, 0, 'n1', 2)).toBe(true);
+    },
+  );
 
   test('a paused node accepts no messages until it is resumed', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
@@ -234,7 +250,7 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
     await engine.publish(0, 'hello');
     expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
     await advance(engine, 300);
-    expect(engine.nextId(2, 'n0')).toBe(1);
+    expect(countRumors(engine, 2, 'n0')).toBe(0);
     await engine.resume(2);
     expect(await eventuallyReceives(engine, 2, 'n0', 1)).toBe(true);
   });
@@ -249,11 +265,11 @@ export function testSettingsContract(open: OpenEngine): void {
     const talker = await engine.add({ name: 'talker', settings: { routeRumorInterval: 100 } });
     await engine.link(talker, 0);
     expect(await eventuallyReceives(engine, 1, 'talker', 3)).toBe(true);
-    expect(engine.nextId(talker, 'n0')).toBe(1);
+    expect(countRumors(engine, talker, 'n0')).toBe(0);
   });
 
   test('nodes in simple mode exchange messages', async () => {
-    const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
+    const engine = await openTestEngine(open, { ...COURSE_MODE, nodes: 1, topology: 'line' });
     const [a, b] = [
       await engine.add({ name: 'a', strategy: 'simple' }),
       await engine.add({ name: 'b', strategy: 'simple' }),
@@ -280,7 +296,7 @@ function testRecoveryWithMemory(open: OpenEngine): void {
     expect(engine.state(2)).toBe('down');
     await engine.publish(0, 'two');
     expect(await eventuallyConverges(engine)).toBe(true);
-    expect(engine.nextId(2, 'n0')).toBeLessThan(3);
+    expect(countRumors(engine, 2, 'n0')).toBeLessThan(2);
     await engine.restart(2, 'kept');
     expect(engine.state(2)).toBe('up');
     expect(await eventuallyReceives(engine, 2, 'n0', 2)).toBe(true);
@@ -306,20 +322,20 @@ function testLinkBehavior(open: OpenEngine): void {
     await engine.publish(0, 'I am heard');
     expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
     await advance(engine, 300);
-    expect(engine.nextId(0, 'n1')).toBe(1);
+    expect(countRumors(engine, 0, 'n1')).toBe(0);
     expect(datagrams.some(({ from }) => from === 0) && datagrams.some(({ from }) => from === 1)).toBe(true);
     expect(datagrams.every(({ from, delay, bytes }) => (delay === DROP) === (from === 1) && bytes > 0)).toBe(true);
   });
 
-  test('the network converges despite corrupted datagrams', async () => {
+  test.each(MODES)('the network converges despite corrupted datagrams ($mode mode)', async ({ options }) => {
     let left = 20;
     const corruptingLinks = {
       ...IDEAL_LINKS,
       changeOf: () => (left-- > 0 ? (bytes: Uint8Array) => bytes.map((byte) => byte ^ 0xff) : undefined),
     };
-    const engine = await openTestEngine(open, { behavior: corruptingLinks });
+    const engine = await openTestEngine(open, { ...options, behavior: corruptingLinks });
     await engine.publish(0, 'hello');
     expect(await eventuallyConverges(engine)).toBe(true);
-    expect(engine.vector(3)).toEqual([{ identifier: 'n0', nextId: 2 }]);
+    expect([engine.vector(3).length, countRumors(engine, 3, 'n0')]).toEqual([1, 1]);
   });
 }

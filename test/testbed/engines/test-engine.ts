@@ -1,6 +1,9 @@
 // Helpers for opening an engine in a test and waiting for its state.
 
 import { onTestFinished } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import { PLAIN_CLUSTER } from '../../../src/core/protocol/cluster.js';
+import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
@@ -22,6 +25,9 @@ export const IDEAL_LINKS: LinkBehavior = {
 /** Maximum network time to wait for an expected state, in milliseconds. */
 export const TIMEOUT_MS = 15_000;
 
+export const DEFAULT_MODE = { cluster: PLAIN_CLUSTER, strategy: BUILT_IN_STRATEGIES.tree };
+export const COURSE_MODE = { cluster: undefined, strategy: BUILT_IN_STRATEGIES.mongering };
+
 interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes'>> {
   readonly nodes?: number;
   readonly topology?: string;
@@ -29,6 +35,7 @@ interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes
 
 /**
  * Opens an engine with nodes n0, n1 and so on (by default four nodes in a ring), and closes it when the test finishes.
+ * The nodes run in the default mode unless the options include `COURSE_MODE`.
  */
 export async function openTestEngine<Opened extends Engine>(
   open: OpenEngine<Opened>,
@@ -37,6 +44,7 @@ export async function openTestEngine<Opened extends Engine>(
   const nodeSpecs = Array.from({ length: nodes }, (_, at) => ({ name: `n${at}` }));
   const links = makeLinks(topology, nodes, new Random(1));
   const engine = await open({
+    ...DEFAULT_MODE,
     seed: 1,
     settings: settings({}),
     behavior: IDEAL_LINKS,
@@ -61,9 +69,15 @@ export function withShortPeriods(options: EngineOptions): EngineOptions {
   };
 }
 
-/** Resolves with whether the node receives at least `rumors` rumors from the origin before the timeout. */
-export function eventuallyReceives(engine: Engine, node: number, origin: string, rumors: number): Promise<boolean> {
-  return engine.time.until(() => engine.nextId(node, origin) > rumors, TIMEOUT_MS);
+/** Returns the number of rumors that a node has from all runs of the named node. */
+export function countRumors(engine: Engine, node: number, name: string): number {
+  const entries = engine.vector(node).filter(({ identifier }) => nodeNameOf(identifier) === name);
+  return entries.reduce((sum, { identifier }) => sum + engine.nextId(node, identifier) - 1, 0);
+}
+
+/** Resolves with whether the node receives at least `rumors` rumors from the named node before the timeout. */
+export function eventuallyReceives(engine: Engine, node: number, name: string, rumors: number): Promise<boolean> {
+  return engine.time.until(() => countRumors(engine, node, name) >= rumors, TIMEOUT_MS);
 }
 
 export function eventuallyConverges(engine: Engine): Promise<boolean> {

@@ -11,7 +11,7 @@ import { NetworkObservers } from '../../../../src/testbed/engines/network-observ
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
 import type { SocketEngine } from '../../../../src/testbed/engines/sockets/socket-engine.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
-import { openTestEngine, TIMEOUT_MS, withShortPeriods } from '../test-engine.js';
+import { COURSE_MODE, openTestEngine, TIMEOUT_MS, withShortPeriods } from '../test-engine.js';
 
 /** A node's acceptance of a rumor. */
 interface Acceptance {
@@ -66,6 +66,7 @@ test("the deliveries inferred from traffic match the nodes' own reports despite 
     { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 20 } },
   ]);
   const network = await openTestEngine((options: EngineOptions) => LocalEngine.open(withShortPeriods(options)), {
+    ...COURSE_MODE,
     nodes: 5,
     behavior: faults,
   });

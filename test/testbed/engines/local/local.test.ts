@@ -8,7 +8,7 @@ import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js
 import { captureAsyncError } from '../../../support/capture-error.js';
 import { testEngineContract } from '../engine-contract.js';
 import { portOf, testSocketContract } from '../socket-contract.js';
-import { eventuallyReceives, openTestEngine, withShortPeriods } from '../test-engine.js';
+import { countRumors, eventuallyReceives, openTestEngine, withShortPeriods } from '../test-engine.js';
 
 const openLocal = (options?: Parameters<typeof openTestEngine>[1]) =>
   openTestEngine((all) => LocalEngine.open(all), options);
@@ -82,7 +82,7 @@ describe('LocalEngine', () => {
     expect(await network.time.until(() => network.state(0) === 'down', 10_000)).toBe(true);
     await network.restart(0, 'lost');
     await network.publish(1, 'hello');
-    expect(await network.time.until(() => network.nextId(0, 'n1') === 2, 10_000)).toBe(true);
+    expect(await network.time.until(() => countRumors(network, 0, 'n1') === 1, 10_000)).toBe(true);
   });
 
   test('a node with storage restores its log after a crash, and closing the network deletes the data', async () => {
@@ -90,8 +90,9 @@ describe('LocalEngine', () => {
     await network.publish(0, 'hello');
     await network.crash(0);
     await network.restart(0, 'lost');
-    expect(network.nextId(0, 'n0')).toBe(2);
-    expect(await network.publish(0, 'again')).toBe(2);
+    expect(countRumors(network, 0, 'n0')).toBe(1);
+    expect(await network.publish(0, 'again')).toBe(1);
+    expect(countRumors(network, 0, 'n0')).toBe(2);
     const { temporary: root } = (network as unknown as { readonly directories: { readonly temporary: string } })
       .directories;
     expect(existsSync(root)).toBe(true);
