@@ -5,7 +5,7 @@
 // Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
 // repeated occurrences, unless the requirement is strict.
 
-import { nodeNameOf } from '../../../core/protocol/epoch.js';
+import { hasEpoch, nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { Rumor, Status, Want } from '../../../core/protocol/packet.js';
 import { isRumor } from '../../../core/protocol/packet.js';
 import {
@@ -191,12 +191,14 @@ interface OwnRumorRecord {
 
 /** Checks that a node numbers its own rumors without gaps (G1) and never reuses an ID for a different text (I6). */
 export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
-  readonly records = new CheckStateTable<OwnRumorRecord>((own) => resetMissing(own, own.missing));
+  /** The records of each node by origin, because each epoch numbers its rumors from 1. */
+  readonly records = new CheckStateTable<Map<string, OwnRumorRecord>>((byOrigin) => {
+    for (const own of byOrigin.values()) resetMissing(own, own.missing);
+  });
 
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
-    // Origins with an epoch do not match, because each epoch numbers its rumors from 1 again.
-    if (!isRumor(packet) || packet.origin !== this.state.node(from).name) return;
+    if (!isRumor(packet) || nodeNameOf(packet.origin) !== this.state.node(from).name) return;
     if (packet.id === 0) return this.state.violations.add('G1', from, at, 'originated a rumor with ID 0', [seen]);
     this.checkText({ ...seen, packet });
   }
@@ -204,22 +206,23 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   /** Counts a neighbor's Status as a request if it asks for the lowest ID that the node has never sent. */
   arrived(seen: ObservedPacket): void {
     const { packet, to, bytes, at } = seen;
-    const own = this.records.find(to);
-    if (own === undefined || packet.kind !== 'status' || this.state.node(to).history.hasDiscarded) return;
-    if (reportedNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.hasAnnounced(to, own.missing))
-      return;
-    own.requests++;
-    own.evidence.push(seen);
-    const limit = this.state.isStrict('G1') ? 1 : REQUEST_THRESHOLD;
-    if (own.requests >= limit && own.sentSince >= limit) this.reportSkipped(to, at, own);
+    if (packet.kind !== 'status' || this.state.node(to).history.hasDiscarded) return;
+    for (const [origin, own] of this.records.find(to) ?? []) {
+      if (reportedNextId(packet, origin, bytes) !== own.missing || !this.hasAnnounced(to, origin, own.missing))
+        continue;
+      own.requests++;
+      own.evidence.push(seen);
+      const limit = this.state.isStrict('G1') ? 1 : REQUEST_THRESHOLD;
+      if (own.requests >= limit && own.sentSince >= limit) this.reportSkipped(to, at, own);
+    }
   }
 
   private checkText(seen: ObservedPacket<Rumor>): void {
     const { packet: rumor, from, at } = seen;
-    const own = this.records.ensure(
-      () => ({ sent: new Map(), missing: 1, requests: 0, sentSince: 0, evidence: [] }),
-      from,
-    );
+    const byOrigin = this.records.ensure(() => new Map(), from);
+    let own = byOrigin.get(rumor.origin);
+    if (own === undefined)
+      byOrigin.set(rumor.origin, (own = { sent: new Map(), missing: 1, requests: 0, sentSince: 0, evidence: [] }));
     const before = own.sent.get(rumor.id);
     if (before === undefined) {
       own.sent.set(rumor.id, seen);
@@ -235,9 +238,11 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
    * Whether the node has announced this ID as its own. Excludes rumors that the node published before a restart and
    * then recovered from a peer.
    */
-  private hasAnnounced(node: number, id: number): boolean {
-    const { name, history } = this.state.node(node);
-    return history.announcedNextId(name) > id && history.find(name, id) === undefined;
+  private hasAnnounced(node: number, origin: string, id: number): boolean {
+    const { history } = this.state.node(node);
+    // The origin may be an earlier epoch that the node has read from its disk.
+    if (history.isIncomplete && hasEpoch(origin)) return false;
+    return history.announcedNextId(origin) > id && history.find(origin, id) === undefined;
   }
 
   private reportSkipped(node: number, at: number, own: OwnRumorRecord): void {

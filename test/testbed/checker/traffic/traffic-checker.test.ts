@@ -2,6 +2,7 @@
 // tests are in test/simulation.
 
 import { describe, expect, test } from 'vitest';
+import { joinOrigin } from '../../../../src/core/protocol/epoch.js';
 import { type Packet, privateMessage, rumor, status, want } from '../../../../src/core/protocol/packet.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
@@ -45,6 +46,32 @@ class CheckerHarness {
     return this.checker.violations.all.map(({ requirement }) => requirement);
   }
 }
+
+describe('OwnRumorCheck with epochs', () => {
+  const [first, second] = [joinOrigin('n0', 'a'.repeat(16)), joinOrigin('n0', 'b'.repeat(16))];
+
+  test('OwnRumorCheck reports two messages with one ID (I6) only within an epoch', () => {
+    const harness = new CheckerHarness();
+    harness.sends(rumor(first, 1, 'one'), NEIGHBOR, 0);
+    harness.sends(rumor(second, 1, 'two'), NEIGHBOR, 1);
+    expect(harness.violated).toEqual([]);
+    harness.sends(rumor(second, 1, 'three'), NEIGHBOR, 2);
+    expect(harness.violated).toEqual(['I6']);
+  });
+
+  test.each([false, true])(
+    'OwnRumorCheck reports a skipped ID (G1) unless the epoch may come from a disk (storage: %s)',
+    (hasStorage) => {
+      const harness = new CheckerHarness(['G1'], { hasStorage });
+      harness.checker.onNodeChange(0, NODE, 'restarted-without-state');
+      harness.sends(rumor(first, 1, 'one'), NEIGHBOR, 0);
+      harness.sends(rumor(second, 2, 'two'), NEIGHBOR, 1);
+      harness.sends(status([want(first, 2), want(second, 3)]), NEIGHBOR, 2);
+      harness.receives(status([want(first, 2), want(second, 1)]), NEIGHBOR, 3);
+      expect(harness.violated).toEqual(hasStorage ? [] : ['G1']);
+    },
+  );
+});
 
 describe('CoinFlipCheck when a node resends a rumor after the acknowledgment timeout', () => {
   const violationsAfter = (
