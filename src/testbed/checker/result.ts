@@ -348,20 +348,26 @@ function measureDelivered({ to, fraction, within, by, acceptsGaps }: DeliveryDea
     0,
   );
   const missing = pairs.filter(({ age }) => age === undefined);
+  const details = formatMissing(missing, run);
   // If the assertion sets `within`, report the delivery latency. Otherwise, report the time since the end of the
   // warm-up.
   const late =
     missing.length === 0
       ? `last delivery ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
-      : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run)}`;
+      : `${missing.length} of ${pairs.length} deliveries missing${details && `: ${details}`}`;
   return { passed: deliveredFraction >= fraction, measured: `${formatPercent(deliveredFraction)}, ${late}` };
 }
 
 /**
  * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3`.
+ * Omits reused IDs, which do not identify one message. `checkAssertion` describes them.
  */
-function formatMissing(missing: readonly ExpectedDelivery[], { names, recorder }: RecordedRun): string {
-  const rumors = [...new Set(missing.map(({ rumor }) => rumor))];
+function formatMissing(
+  missing: readonly ExpectedDelivery[],
+  { names, recorder, findIdConflicts }: RecordedRun,
+): string {
+  const reused = new Set(findIdConflicts().map(({ origin, id }) => recorder.deliveryTable.find(origin, id)));
+  const rumors = [...new Set(missing.map(({ rumor }) => rumor))].filter((rumor) => !reused.has(rumor));
   const listed = rumors.slice(0, MAX_LISTED).map((rumor) => {
     const nodes = missing.filter((pair) => pair.rumor === rumor).map(({ node }) => names[node]);
     const more = nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '';

@@ -49,6 +49,11 @@ interface AbsentMessage {
   readonly replica: number;
 }
 
+/** Returns the hash that distinguishes the messages under one ID. */
+export function hashContent(content: Content): number {
+  return fingerprint(contentKey(content));
+}
+
 /** Finds the IDs under which built-in nodes disagree because their origin has reused them. */
 export class ReusedIdDetector {
   /** Hash of the first message with each ID, by origin. */
@@ -80,7 +85,7 @@ export class ReusedIdDetector {
     if (hashes === undefined) this.firstHashes.set(origin, (hashes = new Map()));
     const first = hashes.get(id);
     if (first !== undefined && !this.restarted.has(origin)) return;
-    const hash = fingerprint(contentKey(content));
+    const hash = hashContent(content);
     if (first === undefined) hashes.set(id, hash);
     if (first === undefined || first === hash) return;
     let byId = this.laterMessages.get(origin);
@@ -94,6 +99,19 @@ export class ReusedIdDetector {
   /** Whether a node has restarted in a network whose messages have no epochs. */
   get isReusePossible(): boolean {
     return this.restarted.size > 0 && this.firstHashes.size > 0;
+  }
+
+  /**
+   * Returns whether the message that a node has delivered under an ID is another publication than the one with `hash`.
+   * The default for `hash` is the first message with the ID.
+   */
+  hasOtherMessage(node: number, origin: string, id: number, hash?: number): boolean {
+    const later = this.laterMessages.get(origin)?.get(id);
+    if (later === undefined) return false;
+    const first = this.firstHashes.get(origin)?.get(id);
+    const stored = later.hashByNode.get(node);
+    const isCorrupted = stored !== undefined && !later.published.has(stored);
+    return !isCorrupted && (stored ?? first) !== (hash ?? first);
   }
 
   /** Lists the conflicts that affect a scope, with at most one entry per ID. */
@@ -212,5 +230,5 @@ export class ReusedIdDetector {
 export function describeConflicts([first, ...others]: readonly IdConflict[]): string | undefined {
   if (first === undefined) return undefined;
   const more = others.length === 0 ? '' : ` (and ${formatCount(others.length, 'more reused ID')})`;
-  return `${first.description}${more}. In the course mode, a restarted node can reuse IDs; remove the course option, or give the nodes storage`;
+  return `${first.description}${more}. In the course mode, a restarted node can reuse IDs; give the nodes storage, or remove what selects that mode (the course option, a profile, external nodes or extensions=false)`;
 }

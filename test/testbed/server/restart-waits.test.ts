@@ -3,7 +3,11 @@
 import { Status } from 'nice-grpc';
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
-import { type CreateNetworkRequest, NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import {
+  type CreateNetworkRequest,
+  FailureReportFormat,
+  NetworkEngine,
+} from '../../../src/gen/peerster/v1alpha/network.js';
 import { startTestNetwork } from './test-server.js';
 
 const COURSE = { course: true };
@@ -55,7 +59,7 @@ describe.each(ENGINES)('waits by name on the $name engine', ({ engine, tags }) =
 });
 
 const CONFLICT =
-  /ID 1 from n1: an earlier message is at n2.+n3, and a later message is at n1\..+remove the course option, or give the nodes storage/;
+  /ID 1 from n1: an earlier message is at n2.+n3, and a later message is at n1\..+give the nodes storage.+the course option, a profile, external nodes or extensions=false/;
 
 describe.each(ENGINES)('reused IDs on the $name engine', ({ engine, tags }) => {
   test('waits and explanations report different messages under one ID until the nodes agree', { tags }, async () => {
@@ -76,7 +80,10 @@ describe.each(ENGINES)('reused IDs on the $name engine', ({ engine, tags }) => {
         converged: false,
         description: expect.stringMatching(CONFLICT),
       });
-    expect((await networks.getFailureReport({})).text).toMatch(CONFLICT);
+    const { text } = await networks.getFailureReport({});
+    expect(text).toMatch(CONFLICT);
+    expect(text).toMatch(/n1 sends old .+missing at n1\)/);
+    expect(text).toContain('n1 sends new  (missing at n2, n3)');
     const { resumeToken: pageToken } = await node('n3').listMessages({});
     expect((await node('n3').listMessages({ pageToken, waitTimeout: SHORT })).explanation).toMatch(CONFLICT);
 
@@ -101,7 +108,7 @@ describe('reused IDs', () => {
   test('waits time out while a route rumor takes the place of a message', async () => {
     const { networks, node, runUntilDelivered } = await restartIsolated(COURSE);
     await node('n1').announceRoute({});
-    const reason = /DEADLINE_EXCEEDED.+message at n2, but a route rumor .+ at n1\..+remove the course option/;
+    const reason = /DEADLINE_EXCEEDED.+message at n2, but a route rumor .+ at n1\..+give the nodes storage/;
     await expect(networks.awaitConverged({ timeout: SHORT })).rejects.toThrow(reason);
     await expect(node('n1').awaitRumors({ versionVector: FIRST, timeout: SHORT })).rejects.toThrow(reason);
     expect(await runUntilDelivered()).toMatchObject({ conditionMet: false });
@@ -114,6 +121,23 @@ describe('reused IDs', () => {
     await networks.crashNodes({ nodes: { names: ['n1'] } });
     await expect(node('n3').awaitRumors({ versionVector: FIRST })).rejects.toThrow('is at no running node');
     await networks.awaitConverged({});
+  });
+
+  test('the trace shows no arrival of a message at the nodes that have another message under its ID', async () => {
+    const { networks, node } = await restartIsolated(COURSE);
+    await node('n1').sendMessage({ text: 'new' });
+    const { text } = await networks.getFailureReport({ format: FailureReportFormat.FAILURE_REPORT_FORMAT_TRACE });
+    expect(text).toMatch(/new.+never delivered to n2, n3/);
+    expect(text.match(/ n[23] +arrive /g)).toHaveLength(2);
+  });
+
+  test('the timeline shows a message that reuses the ID of a route rumor', async () => {
+    const { networks, node } = await startTestNetwork('line', 1, COURSE);
+    await node('n1').announceRoute({});
+    await node('n1').sendMessage({ text: 'old' });
+    await networks.restartNodes({ nodes: { names: ['n1'] } });
+    await node('n1').sendMessage({ text: 'new' });
+    expect((await networks.getFailureReport({})).text).toContain('n1 sends new\n');
   });
 
   test('a conflict does not affect a wait for another origin', async () => {
@@ -140,6 +164,8 @@ assert:
     const { networks, node } = await restartIsolated({ shape: { $case: 'networkFile', value } });
     await node('n1').sendMessage({ text });
     const reasons = new Array(text === 'old' ? 0 : 5).fill(expect.stringMatching(CONFLICT));
-    expect((await networks.getReport({})).result?.reasons).toEqual(reasons);
+    const { result } = await networks.getReport({});
+    expect(result?.reasons).toEqual(reasons);
+    expect(result?.reasons.join()).not.toContain('from n1 never reached');
   });
 });

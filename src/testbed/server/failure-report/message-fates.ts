@@ -79,18 +79,32 @@ export class MessageFates {
   }
 }
 
+/**
+ * Returns a function that gives the time at which a node accepted a broadcast, or undefined if the node is missing the
+ * broadcast. Returns undefined if the deliveries of the message are not recorded.
+ */
+export function makeArrivalLookup({ recorder, reusedIds }: HostedNetwork['network'], { rumor }: SentMessage) {
+  if (rumor === undefined) return undefined;
+  const { origin, id, hash } = rumor;
+  const record = recorder.deliveryTable.find(origin, id);
+  if (record === undefined) return undefined;
+  return (node: number): number | undefined =>
+    record.isStoredAt(node) && !reusedIds.hasOtherMessage(node, origin, id, hash) ? record.acceptedAt(node) : undefined;
+}
+
 /** Returns the nodes that are missing a broadcast or received it late, and the time of the last late arrival. */
-export function findDeliveryProblems({ engine, network: { recorder } }: HostedNetwork, { sentAt, rumor }: SentMessage) {
+export function findDeliveryProblems({ engine, network }: HostedNetwork, message: SentMessage) {
   const problems = { missing: [] as string[], late: [] as string[], lastArrival: 0 };
-  const record = rumor && recorder.deliveryTable.find(rumor.origin, rumor.id);
-  if (record === undefined) return problems;
+  const arrivalAt = makeArrivalLookup(network, message);
+  if (arrivalAt === undefined) return problems;
   engine.names.forEach((name, node) => {
     if (engine.state(node) === 'removed') return;
-    if (!record.isStoredAt(node)) problems.missing.push(name);
+    const at = arrivalAt(node);
+    if (at === undefined) problems.missing.push(name);
     // A node that restarted may have had the message before, so its latency counts from the restart.
-    else if (record.acceptedAt(node) - Math.max(sentAt, recorder.startedAt(node)) >= LATE_MS) {
+    else if (at - Math.max(message.sentAt, network.recorder.startedAt(node)) >= LATE_MS) {
       problems.late.push(name);
-      problems.lastArrival = Math.max(problems.lastArrival, record.acceptedAt(node));
+      problems.lastArrival = Math.max(problems.lastArrival, at);
     }
   });
   return problems;

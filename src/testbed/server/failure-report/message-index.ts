@@ -23,8 +23,8 @@ export class SentMessage {
   number = 0;
   sentAt = 0;
   topic = '';
-  /** Undefined for private and simple messages. */
-  rumor: { readonly origin: string; readonly id: number } | undefined;
+  /** Undefined for private and simple messages. `hash` is the result of `hashContent`, and is set if the ID is reused. */
+  rumor: { readonly origin: string; readonly id: number; readonly hash?: number } | undefined;
   /** The idempotency key of a private message, or an empty string. */
   requestId = '';
   /** The error of the call that sent a private message. */

@@ -4,7 +4,7 @@ import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork } from '../hosted-network.js';
-import { findDeliveryProblems, type Loss, MessageFates } from './message-fates.js';
+import { findDeliveryProblems, type Loss, MessageFates, makeArrivalLookup } from './message-fates.js';
 import type { SentMessage } from './message-index.js';
 import { escapeControls, formatPreview, shorten } from './preview.js';
 import {
@@ -130,11 +130,9 @@ function listArrivals(
     return [{ kind: 'arrive', at: Math.max(at, sentAt), sequence: at > sentAt ? -1 : sendSequence, node, message }];
   };
   if (rumor === undefined) return arrive(destination, fates.findArrival(message));
-  const record = network.recorder.deliveryTable.find(rumor.origin, rumor.id);
-  if (record === undefined || engine.names.length > MAX_NODES_WITH_ARRIVALS) return [];
-  return engine.names.flatMap((name, node) =>
-    name !== origin && record.isStoredAt(node) ? arrive(name, record.acceptedAt(node)) : [],
-  );
+  const arrivalAt = makeArrivalLookup(network, message);
+  if (arrivalAt === undefined || engine.names.length > MAX_NODES_WITH_ARRIVALS) return [];
+  return engine.names.flatMap((name, node) => (name === origin ? [] : arrive(name, arrivalAt(node))));
 }
 
 function findLosses(hosted: HostedNetwork, fates: MessageFates, messages: readonly SentMessage[]): TraceView['losses'] {

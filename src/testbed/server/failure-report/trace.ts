@@ -6,10 +6,11 @@
 
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import type { Content } from '../../../core/protocol/content.js';
-import { nodeNameOf } from '../../../core/protocol/epoch.js';
+import { hasEpoch, nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { MemberChangeReason } from '../../../core/protocol/member.js';
 import { MessageKind, type NodeMessage } from '../../../gen/peerster/v1/node.js';
 import { originOf } from '../../../text/origin.js';
+import { hashContent } from '../../checker/reused-ids.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkObserver, NodeStateChange } from '../../engines/network-observer.js';
 import { NO_NODE, type Recorder } from '../../recording/recorder.js';
@@ -283,11 +284,14 @@ export class Trace {
   private recordBroadcast(at: number, node: number, origin: string, id: number, content: Content): void {
     const isNewId = id === 0 || id > (this.lastIds.get(origin) ?? 0);
     if (isNewId) this.lastIds.set(origin, id);
-    // A restarted node reports its stored log again. In the course mode, it can also reuse an ID for another message.
-    else if (!this.index.hasRumor(origin, id)) return;
+    // A restarted node reports its stored log again, with the original times. In the course mode, it can also reuse the
+    // ID of a message or of a route rumor. The index contains only messages.
+    else if (!this.index.hasRumor(origin, id) && (hasEpoch(origin) || at < this.recorder.startedAt(node))) return;
     const message = this.findRumor(origin, id, this.nameOf(node), content.payload, hashPayload(content.payload));
+    if (message.number !== 0) return;
     message.topic = content.attributes.topic;
-    if (message.number === 0) this.addSend(at, message);
+    if (!isNewId) message.rumor = { origin, id, hash: hashContent(content) };
+    this.addSend(at, message);
   }
 
   /** Creates the message if it is unknown. A node in another process can report a send after its delivery. */
