@@ -35,6 +35,24 @@ func check(t *testing.T, err error) {
 	}
 }
 
+func TestReturnedVersionVectorIdentifiesEachRunInAWait(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"ann@home", "ann@0123456789abcdef"} {
+		ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 1))
+		ann, n1 := must(network.AddNode(ctx, name, "n1"))(t), network.Node("n1")
+		before := name + "@" + must(ann.Send(ctx, "old"))(t).GetEpoch()
+		check(t, n1.AwaitRumors(ctx, must(ann.VersionVector(ctx))(t)))
+		check(t, network.Unlink(ctx, name, "n1"))
+		check(t, ann.Restart(ctx))
+		after := name + "@" + must(ann.Send(ctx, "new"))(t).GetEpoch()
+		stale := must(n1.VersionVector(ctx))(t)
+		expectEqual(t, stale, peerster.VersionVector{before: 1})
+		check(t, network.Link(ctx, name, "n1"))
+		check(t, ann.AwaitRumors(ctx, stale))
+		expectEqual(t, must(ann.VersionVector(ctx))(t), peerster.VersionVector{before: 1, after: 1})
+	}
+}
+
 func TestAddAndRemoveNodesAndLinks(t *testing.T) {
 	t.Parallel()
 	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))

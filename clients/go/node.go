@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"regexp"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -240,7 +241,8 @@ func (n *Node) Routes(ctx context.Context) ([]*pb.Route, error) {
 }
 
 // VersionVector maps each origin to the highest ID up to which a node has every rumor from that origin.
-// It covers one epoch per origin. A node reports the latest epoch that it has seen. For waits, see [Node.AwaitRumors].
+// If a name has several epochs because its node has restarted, the keys have the form "name@epoch". For waits, see
+// [Node.AwaitRumors].
 type VersionVector map[string]uint32
 
 // VersionVector returns the node's current version vector.
@@ -251,6 +253,7 @@ func (n *Node) VersionVector(ctx context.Context) (VersionVector, error) {
 
 // AwaitRumors waits until the node has every rumor that vector covers. An emulated network advances during the call.
 //
+// A key is a name or "name@epoch", as in the result of [Node.VersionVector].
 // In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
 // name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
 // run, even with a data directory. To wait for a specific message, use [Node.AwaitMessage].
@@ -287,18 +290,35 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	return wrap(err)
 }
 
+var keyWithEpoch = regexp.MustCompile(`^(.+)@([0-9a-f]{16})$`)
+
+// toVector converts the API's entries. A key includes the epoch if the name alone would be ambiguous.
 func toVector(entries []*pb.VersionVectorEntry) VersionVector {
+	counts := make(map[string]int, len(entries))
+	for _, entry := range entries {
+		counts[entry.Origin]++
+	}
 	vector := make(VersionVector, len(entries))
 	for _, entry := range entries {
-		vector[entry.Origin] = entry.LastId
+		key := entry.Origin
+		if entry.GetEpoch() != "" && (counts[key] > 1 || keyWithEpoch.MatchString(key)) {
+			key += "@" + entry.GetEpoch()
+		}
+		if entry.LastId > 0 {
+			vector[key] = entry.LastId
+		}
 	}
 	return vector
 }
 
 func fromVector(vector VersionVector) []*pb.VersionVectorEntry {
 	entries := make([]*pb.VersionVectorEntry, 0, len(vector))
-	for origin, lastID := range vector {
-		entries = append(entries, &pb.VersionVectorEntry{Origin: origin, LastId: lastID})
+	for key, lastID := range vector {
+		entry := &pb.VersionVectorEntry{Origin: key, LastId: lastID}
+		if match := keyWithEpoch.FindStringSubmatch(key); match != nil {
+			entry.Origin, entry.Epoch = match[1], &match[2]
+		}
+		entries = append(entries, entry)
 	}
 	return entries
 }

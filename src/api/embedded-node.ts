@@ -4,7 +4,7 @@
 import { formatObject, INSPECT } from '../../clients/typescript/src/inspect.js';
 import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
 import { rejectUnknownOptions } from '../../clients/typescript/src/options.js';
-import type { VersionVector } from '../../clients/typescript/src/values.js';
+import { fromVersionVector, toVersionVector, type VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
@@ -37,6 +37,7 @@ import { isTruncated, LogReader, NO_POSITION, readEntry, scanLog, type VisibleEn
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
+import { splitOrigin } from '../text/origin.js';
 import { VERSION } from '../version.js';
 import { NodeFiles } from './embedded-files.js';
 import { throwPublicError, withPublicErrors } from './public-errors.js';
@@ -338,10 +339,12 @@ export class EmbeddedNode implements AsyncDisposable {
     }
   }
 
-  /** Returns, for each origin, the highest ID up to which the node has every rumor of the origin's latest epoch. */
+  /** Returns, for each origin, the highest ID up to which the node has every rumor. */
   versionVector(): VersionVector {
     const entries = this.udp.query(listVersionVector);
-    return Object.fromEntries(entries.map(({ identifier, nextId }) => [nodeNameOf(identifier), nextId - 1]));
+    return toVersionVector(
+      entries.map(({ identifier, nextId }) => ({ ...splitOrigin(identifier), lastId: nextId - 1 })),
+    );
   }
 
   /**
@@ -349,15 +352,14 @@ export class EmbeddedNode implements AsyncDisposable {
    *
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`. A name refers to the latest epoch
    *   that this node has seen, so the wait can match a message from an earlier run, even with a data directory. To wait
-   *   for a specific message, use `awaitMessage`.
+   *   for a specific message, use `awaitMessage`. A key can also be `name@epoch`, as in the result of `versionVector`.
    * @throws {PeersterError} `TIMED_OUT` (`metadata.missing` lists the missing IDs) or `CLOSED`.
    */
   awaitRumors(
     vector: VersionVector | ReadonlyMap<string, number>,
     { timeout = Number.POSITIVE_INFINITY, signal }: EmbeddedWaitOptions = {},
   ): Promise<void> {
-    const lastIds: [string, number][] = vector instanceof Map ? [...vector] : Object.entries(vector);
-    const entries = lastIds.map(([origin, lastId]) => ({ origin, lastId }));
+    const entries = fromVersionVector(vector instanceof Map ? Object.fromEntries(vector) : (vector as VersionVector));
     return withPublicErrors(() => awaitVersionVector(this.udp, this.notifier, entries, { timeout, signal }));
   }
 

@@ -144,6 +144,7 @@ describe('network server commands', () => {
     expect(await outputOf('explain')).toContain(
       'n4 is missing rumor 1 from n1: the node is down until it is restarted\n',
     );
+    const explanation = await outputOf('explain', '--json');
     const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--timeout', '1s');
     expect([early.status, early.stdout]).toEqual([1, '']);
     expect(early.stderr).toMatch(
@@ -152,6 +153,8 @@ describe('network server commands', () => {
     expect(await outputOf('resume', 'n3')).toBe('resumed: n3\n');
     expect(await outputOf('restart', 'n4', '--memory', 'lost')).toBe('restarted (memory lost): n4 (up)\n');
     expect(await outputOf('run-until', 'converged')).toMatch(/^condition met at network time [\d,]+ ms\n$/);
+    const { missing } = JSON.parse(explanation);
+    expect(await outputOf('run-until', 'rumor', `n1@${missing[0].epoch}`, '1')).toContain('condition met');
     const unpublished = await run('network', 'run-until', 'rumor', 'n1', '2', '--timeout', '1s');
     expect(unpublished.stderr).toBe(
       'peerster network: timed out after 1s waiting for the condition\nno node has rumor 2 from n1\n',

@@ -990,8 +990,8 @@ type VersionVectorEntry struct {
 	// missing.
 	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-	// per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
-	// meaning of a request that omits the epoch.
+	// per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumors
+	// describes the meaning of a request that omits the epoch.
 	Epoch         *string `protobuf:"bytes,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6232,7 +6232,7 @@ func (x *AwaitRumorsRequest) GetTimeout() *durationpb.Duration {
 // Response message for NodeService.AwaitRumors.
 type AwaitRumorsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node's current version vector entries for the requested origins.
+	// The node's current version vector entries for the requested origins, in the order of the request.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

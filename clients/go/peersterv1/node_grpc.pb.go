@@ -390,6 +390,9 @@ type NodeServiceClient interface {
 	DeleteFile(ctx context.Context, in *DeleteFileRequest, opts ...grpc.CallOption) (*DeleteFileResponse, error)
 	// Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
 	// every rumor.
+	//
+	// In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+	// If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
 	GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error)
 	// Waits until the node has received all rumors up to the given version vector.
 	//
@@ -405,9 +408,10 @@ type NodeServiceClient interface {
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-	//     IDs. Metadata: `missing`, `missingOriginCount`.
+	//     IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+	//     `missingOriginCount`.
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	//     Only the testbed detects this. A standalone node accepts either message.
 	AwaitRumors(ctx context.Context, in *AwaitRumorsRequest, opts ...grpc.CallOption) (*AwaitRumorsResponse, error)
 	// Streams the node's protocol events, for debugging and tracing.
@@ -1073,6 +1077,9 @@ type NodeServiceServer interface {
 	DeleteFile(context.Context, *DeleteFileRequest) (*DeleteFileResponse, error)
 	// Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
 	// every rumor.
+	//
+	// In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+	// If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
 	GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error)
 	// Waits until the node has received all rumors up to the given version vector.
 	//
@@ -1088,9 +1095,10 @@ type NodeServiceServer interface {
 	//
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-	//     IDs. Metadata: `missing`, `missingOriginCount`.
+	//     IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+	//     `missingOriginCount`.
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	//     Only the testbed detects this. A standalone node accepts either message.
 	AwaitRumors(context.Context, *AwaitRumorsRequest) (*AwaitRumorsResponse, error)
 	// Streams the node's protocol events, for debugging and tracing.

@@ -7468,6 +7468,7 @@ type AwaitConvergedResponse struct {
 	// The network time when the call returned.
 	Time *durationpb.Duration `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
 	// The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload.
+	// If no running node has the epoch in which a listed origin last published, that epoch has an entry with `last_id` 0.
 	VersionVector []*peersterv1.VersionVectorEntry `protobuf:"bytes,2,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

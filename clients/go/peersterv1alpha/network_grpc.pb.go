@@ -220,7 +220,7 @@ type NetworkServiceClient interface {
 	// Errors:
 	//
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	RunUntil(ctx context.Context, in *RunUntilRequest, opts ...grpc.CallOption) (*RunUntilResponse, error)
 	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
 	// this method, and a loop exists as long as its stream.
@@ -264,7 +264,7 @@ type NetworkServiceClient interface {
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
 	//     settled, and explains why missing rumors have not arrived.
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	AwaitConverged(ctx context.Context, in *AwaitConvergedRequest, opts ...grpc.CallOption) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -790,7 +790,7 @@ type NetworkServiceServer interface {
 	// Errors:
 	//
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error)
 	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
 	// this method, and a loop exists as long as its stream.
@@ -834,7 +834,7 @@ type NetworkServiceServer interface {
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
 	//     settled, and explains why missing rumors have not arrived.
 	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-	//     because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	AwaitConverged(context.Context, *AwaitConvergedRequest) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//

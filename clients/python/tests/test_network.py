@@ -21,6 +21,22 @@ def test_convergence_timeout_names_the_nodes_that_are_missing_rumors(create_netw
     assert refused.value.reason == "TIMED_OUT"
 
 
+@pytest.mark.parametrize("name", ["ann@home", "ann@0123456789abcdef"])
+def test_returned_version_vector_identifies_each_run_in_a_wait(create_network: StartNetwork, name: str) -> None:
+    network = create_network("line", nodes=1)
+    ann, n1 = network.add_node(name, neighbors=["n1"]), network["n1"]
+    before = f"{name}@{ann.send('old').epoch}"
+    n1.await_rumors(network.await_converged())
+    network.partition("n1")
+    ann.restart()
+    after = f"{name}@{ann.send('new').epoch}"
+    assert n1.await_rumors(n1.version_vector()) == {before: 1}
+    with pytest.raises(PeersterError, match="timed out"):
+        ann.await_rumors(n1.version_vector())
+    network.heal()
+    assert n1.await_rumors(network.await_converged()) == {before: 1, after: 1}
+
+
 def test_partition_rejects_values_that_are_not_nodes() -> None:
     groups: list[Any] = [None, [1], [["n1"], ["n2"]]]
     for group in groups:

@@ -459,12 +459,13 @@ export class Node implements AsyncDisposable {
   /**
    * Waits until the node has every rumor that a version vector covers.
    *
+   * A key is a name or `name@epoch`, as in the results of `versionVector` and `awaitConverged`.
    * In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
    * name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
    * run, even with a data directory. To wait for a specific message, use {@link Node.awaitMessage}.
    *
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
-   * @returns The node's version vector entries for the requested origins.
+   * @returns The node's version vector entries under the requested keys.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms). `metadata.missing` lists the missing IDs.
    *   `INVALID_STATE` if nodes of a network in the course mode have different messages under an awaited ID.
    */
@@ -472,10 +473,12 @@ export class Node implements AsyncDisposable {
     vector: VersionVector,
     { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
   ): Promise<VersionVector> {
-    if (Object.keys(vector).length === 0)
+    const keys = Object.keys(vector);
+    if (keys.length === 0)
       throw invalidRequestError('the version vector is empty; name the rumors to wait for, for example { alice: 3 }');
     const request = { versionVector: fromVersionVector(vector), timeout: toDuration(timeout) };
-    return toVersionVector((await this.rpc.awaitRumors(request, options)).versionVector);
+    const { versionVector } = await this.rpc.awaitRumors(request, options);
+    return Object.fromEntries(keys.map((key, index) => [key, versionVector[index]?.lastId ?? 0]));
   }
 
   /**

@@ -4,18 +4,28 @@ import type { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
 
 /**
  * Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`.
- * It covers one epoch per origin. A node reports the latest epoch that it has seen. For waits, see `Node.awaitRumors`.
+ * If a name has several epochs because its node has restarted, the keys have the form `name@epoch`. For waits, see
+ * `Node.awaitRumors`.
  */
 export type VersionVector = Readonly<Record<string, number>>;
 
-/** Converts the API's entries to a version vector. */
+const KEY_WITH_EPOCH = /^(.+)@([0-9a-f]{16})$/;
+
+/** Converts the API's entries to a version vector. A key includes the epoch if the name alone would be ambiguous. */
 export function toVersionVector(entries: readonly VersionVectorEntry[]): VersionVector {
-  return Object.fromEntries(entries.map(({ origin, lastId }) => [origin, lastId]));
+  const counts = new Map<string, number>();
+  for (const { origin } of entries) counts.set(origin, (counts.get(origin) ?? 0) + 1);
+  const keyOf = ({ origin, epoch }: VersionVectorEntry): string =>
+    epoch && (counts.get(origin) !== 1 || KEY_WITH_EPOCH.test(origin)) ? `${origin}@${epoch}` : origin;
+  return Object.fromEntries(entries.filter(({ lastId }) => lastId > 0).map((entry) => [keyOf(entry), entry.lastId]));
 }
 
 /** Converts a version vector to the API's entries. */
 export function fromVersionVector(vector: VersionVector): VersionVectorEntry[] {
-  return Object.entries(vector).map(([origin, lastId]) => ({ origin, lastId }));
+  return Object.entries(vector).map(([key, lastId]) => {
+    const [, origin = key, epoch] = KEY_WITH_EPOCH.exec(key) ?? [];
+    return { origin, epoch, lastId };
+  });
 }
 
 /** The response of a list RPC. */

@@ -3,9 +3,8 @@
 // Each waiting call registers a `Waiter` with the node's `ChangeNotifier` and checks its condition again after every
 // wake-up. A wake-up does not imply that the condition holds, and no wake-up is lost.
 
-import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { OriginFormatter } from '../../text/origin.js';
+import { OriginFormatter, splitOrigin } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
 import { hasUnsavedRumors, type RequestedRumors, resolveOrigin } from './version-vector.js';
@@ -203,7 +202,7 @@ export async function awaitChange(
 
 /**
  * Builds a TIMED_OUT error that lists the missing rumors. The error metadata contains `missing` (a JSON array of
- * objects with `origin`, `firstId` and `lastId`) and `missingOriginCount`.
+ * objects with `origin`, `firstId`, `lastId` and, if known, `epoch`) and `missingOriginCount`.
  */
 function missingRumorsError(missing: readonly MissingRange[], origins: OriginFormatter): PeersterError {
   const summary = joinWithin(
@@ -211,7 +210,7 @@ function missingRumorsError(missing: readonly MissingRange[], origins: OriginFor
     ', ',
     MAX_ERROR_BYTES.message,
   );
-  const ranges = missing.map((range) => JSON.stringify({ ...range, origin: nodeNameOf(range.origin) }));
+  const ranges = missing.map((range) => JSON.stringify({ ...range, ...splitOrigin(range.origin) }));
   const list = joinWithin(ranges, ',', MAX_ERROR_BYTES.metadata);
   const rest = missing.length - summary.count;
   return new PeersterError(

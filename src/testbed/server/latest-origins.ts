@@ -1,7 +1,8 @@
 // Tracks the epoch in which each node has published most recently, for requests that omit the epoch.
 
 import { hasEpoch, joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
-import { validateEpoch } from '../../text/origin.js';
+import type { VersionVectorEntry } from '../../gen/peerster/v1/node.js';
+import { originOf, splitOrigin, validateEpoch } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
 
 /** The origin under which each node has published most recently. */
@@ -36,5 +37,15 @@ export class LatestOrigins {
   resolve({ origin, epoch = '' }: { readonly origin: string; readonly epoch?: string | undefined }): string {
     validateEpoch(epoch);
     return epoch === '' ? (this.byName.get(origin) ?? origin) : joinOrigin(origin, epoch);
+  }
+
+  /**
+   * Adds an entry without rumors for each name in a version vector that resolves to an epoch outside the vector. Clients
+   * omit the epoch of a name that has one entry, so a wait for the vector would otherwise refer to the wrong epoch.
+   */
+  disambiguate(vector: readonly VersionVectorEntry[]): VersionVectorEntry[] {
+    const absent = new Set(vector.flatMap(({ origin }) => this.byName.get(origin) ?? []));
+    for (const entry of vector) absent.delete(originOf(entry));
+    return [...Array.from(absent, (origin) => ({ ...splitOrigin(origin), lastId: 0 })), ...vector];
   }
 }

@@ -1,23 +1,25 @@
-// Applies the testbed's view of the whole network to the AwaitRumors calls on its nodes.
+// Applies the testbed's view of the whole network to the AwaitRumors and GetVersionVector calls on its nodes.
 //
 // A node resolves a name to the latest epoch that it has seen, which may belong to an earlier run of the publisher. The
 // server therefore adds the epoch to the request, and repeats the request if the name moves on to another epoch.
 // The course mode has no epochs, so the server checks the node's response for reused IDs instead.
 
-import type { CallContext } from 'nice-grpc-common';
+import { type CallContext, ClientError, ServerError } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
 import { scheduleBeforeDeadline } from '../../api/call-context.js';
 import { toWaitOptions } from '../../api/methods/messages.js';
 import type { NodeRoute } from '../../api/node-route.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { AwaitRumorsRequest } from '../../gen/peerster/v1/node.js';
-import { splitOrigin } from '../../text/origin.js';
+import { AwaitRumorsRequest, GetVersionVectorResponse, type VersionVectorEntry } from '../../gen/peerster/v1/node.js';
+import { originOf, splitOrigin } from '../../text/origin.js';
+import { highestStoredId } from '../checker/missing-rumors.js';
 import { describeConflicts } from '../checker/reused-ids.js';
 import { isRunning } from '../engines/convergence.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { HostedNetwork } from './hosted-network.js';
-import { tryDecode } from './methods/explain.js';
-import { wait, waitForPublications } from './methods/run-until.js';
+import { hasReason, tryDecode } from './methods/explain.js';
+import { describeUnavailableRumor, wait, waitForPublications } from './methods/run-until.js';
 
 type Route = Pick<NodeRoute, 'call'>;
 type Forward = (request: AwaitRumorsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>;
@@ -26,6 +28,7 @@ type Forward = (request: AwaitRumorsRequest, signal: AbortSignal) => AsyncIterab
 export function withRumorWaits(hosted: HostedNetwork, node: number, route: Route): Route {
   return {
     call(path, bytes, call) {
+      if (path.endsWith('/GetVersionVector')) return disambiguate(hosted, route.call(path, bytes, call), call);
       const request = path.endsWith('/AwaitRumors') ? tryDecode(AwaitRumorsRequest, bytes as Uint8Array) : undefined;
       if (request === undefined) return route.call(path, bytes, call);
       return awaitRumors(hosted, node, request, call, (resolved, signal) =>
@@ -33,6 +36,16 @@ export function withRumorWaits(hosted: HostedNetwork, node: number, route: Route
       );
     },
   };
+}
+
+/** Rewrites the response of GetVersionVector so that a client can use the vector in a wait. */
+async function* disambiguate(hosted: HostedNetwork, responses: AsyncIterable<Uint8Array>, { signal }: CallContext) {
+  for await (const bytes of responses) {
+    const { versionVector } = GetVersionVectorResponse.decode(bytes);
+    const names = versionVector.flatMap(({ origin, epoch }) => (epoch ? { origin } : []));
+    if (!hosted.engine.time.isVirtual) await waitForPublications(hosted, names, signal);
+    yield GetVersionVectorResponse.encode({ versionVector: hosted.latestOrigins.disambiguate(versionVector) }).finish();
+  }
 }
 
 async function* awaitRumors(
@@ -91,11 +104,12 @@ async function awaitAgreement(
 
 /** Returns the node's response, or undefined if a name in the request has moved on to another epoch in the meantime. */
 async function awaitLatestEpochs(
-  { latestOrigins }: HostedNetwork,
+  hosted: HostedNetwork,
   request: AwaitRumorsRequest,
   call: CallContext,
   forward: Forward,
 ): Promise<Uint8Array | undefined> {
+  const { latestOrigins } = hosted;
   const versionVector = request.versionVector.map((each) =>
     each.epoch ? each : { ...each, ...splitOrigin(latestOrigins.resolve(each)) },
   );
@@ -108,10 +122,28 @@ async function awaitLatestEpochs(
     const signal = AbortSignal.any([call.signal, outdated.signal]);
     for await (const bytes of forward({ ...request, versionVector }, signal)) response = bytes;
   } catch (error) {
-    if (!outdated.signal.aborted) throw error;
+    if (!outdated.signal.aborted) throw await explainTimeout(hosted, versionVector, error, call);
   } finally {
     stopListening();
   }
   if (response === undefined) call.signal.throwIfAborted();
   return outdated.signal.aborted ? undefined : response;
+}
+
+/** Extends a timeout error if no running node has an awaited rumor of an epoch. Returns other errors unchanged. */
+async function explainTimeout(
+  hosted: HostedNetwork,
+  vector: readonly VersionVectorEntry[],
+  error: unknown,
+  call: CallContext,
+): Promise<unknown> {
+  if (!hasReason(error, 'TIMED_OUT', call)) return error;
+  const entry = vector.find((each) => each.epoch && highestStoredId(hosted.engine, originOf(each)) < each.lastId);
+  if (entry === undefined) return error;
+  const { message, metadata } =
+    error instanceof ServerError
+      ? await fromGrpcError(new ClientError('AwaitRumors', error.code, error.details), call.trailer)
+      : (error as PeersterError);
+  const reason = describeUnavailableRumor(hosted, originOf(entry), entry.lastId);
+  return new PeersterError('TIMED_OUT', `${message} (${reason})`, metadata);
 }

@@ -25,5 +25,6 @@ test('a node that restarts with the same seed gets a new epoch, and a retry afte
     { origin: 'Ann', epoch: first.epoch, id: 2, text: 'one' },
     { origin: 'Ann', epoch: second.epoch, id: 2, text: 'two' },
   ]);
-  expect(bob.versionVector()).toEqual({ Ann: 2 });
+  expect(bob.versionVector()).toEqual({ [`Ann@${first.epoch}`]: 2, [`Ann@${second.epoch}`]: 2 });
+  await bob.awaitRumors(bob.versionVector(), { timeout: 0 });
 });

@@ -44,3 +44,27 @@ test('an abort signal cancels a call to an embedded network, and breaking out of
     break;
   }
 });
+
+test('a returned version vector identifies each run of a restarted node in a wait', async () => {
+  const network = await openNetwork(line(2));
+  const [n1, n2] = [network.node('n1'), network.node('n2')];
+  const before = `n1@${(await n1.send('old')).epoch}`;
+  await network.awaitConverged();
+  await network.unlink('n1', 'n2');
+  await n1.restart();
+  const after = `n1@${(await n1.send('new')).epoch}`;
+  const stale = await n2.versionVector();
+  expect(await n2.awaitRumors(stale)).toEqual({ [before]: 1 });
+  await expect(n1.awaitRumors(stale)).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+  await network.link('n1', 'n2');
+  expect(await n2.awaitRumors(await network.awaitConverged())).toEqual({ [before]: 1, [after]: 1 });
+});
+
+test.each(['ann@home', 'ann@0123456789abcdef'])(
+  'a wait accepts the version vector of a node named %s',
+  async (name) => {
+    const node = await (await openNetwork(line(1))).addNode(name);
+    await node.send('hello');
+    expect(Object.values(await node.awaitRumors(await node.versionVector()))).toEqual([1]);
+  },
+);

@@ -1,8 +1,9 @@
 // Tests that a message from an earlier run of its publisher does not satisfy a wait.
 
-import { Status } from 'nice-grpc';
+import { type Metadata, Status } from 'nice-grpc';
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
 import {
   type CreateNetworkRequest,
   FailureReportFormat,
@@ -43,6 +44,27 @@ describe.each(ENGINES)('waits by name on the $name engine', ({ engine, tags }) =
     await networks.healFaults({});
     const { versionVector } = await node('n3').awaitRumors({ versionVector: FIRST, timeout: LONG });
     expect(versionVector).toEqual([{ origin: 'n1', epoch, lastId: 1 }]);
+  });
+
+  test('version vectors and timeouts identify an epoch that no running node has', { tags }, async () => {
+    const { networks, node, old } = await restartIsolated({ engine });
+    const { epoch } = await node('n1').sendMessage({ text: 'new' });
+    const versionVector = [
+      { origin: 'n1', epoch, lastId: 0 },
+      { origin: 'n1', epoch: old.epoch, lastId: 1 },
+    ];
+    expect(await node('n3').getVersionVector({})).toEqual({ versionVector });
+    const request = { versionVector: FIRST, timeout: SHORT };
+    await expect(node('n3').awaitRumors(request)).rejects.toThrow(/ID 1 from n1@\w+$/);
+    await networks.crashNodes({ nodes: { names: ['n1'] } });
+    expect(await networks.awaitConverged({ timeout: LONG })).toMatchObject({ versionVector });
+    let trailer: Metadata | undefined;
+    const waiting = node('n3').awaitRumors(request, { onTrailer: (each) => void (trailer = each) });
+    expect(await waiting.catch((error) => fromGrpcError(error, trailer))).toMatchObject({
+      reason: 'TIMED_OUT',
+      message: expect.stringContaining(`no running node has rumor 1 from n1@${epoch}`),
+      metadata: { missing: JSON.stringify([{ origin: 'n1', firstId: 1, lastId: 1, epoch }]) },
+    });
   });
 
   test('a wait follows a node that first publishes in its new epoch during the wait', { tags }, async () => {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from enum import Enum
@@ -12,6 +13,8 @@ from google.protobuf.duration_pb2 import Duration
 from peerster.enums import EventKind, MemberState, MessageKind, NetworkEventKind
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
+
+KEY_WITH_EPOCH = re.compile(r"(.+)@([0-9a-f]{16})")
 
 
 class Named(Protocol):
@@ -57,7 +60,12 @@ def enum_value(option: str, enum: type[Enum], proto_enum: Any, value: str | None
 def version_vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
     if not last_ids:
         raise ValueError('the version vector is empty: name at least one origin to wait for, for example {"n1": 1}')
-    return [pb.VersionVectorEntry(origin=origin, last_id=last_id) for origin, last_id in last_ids.items()]
+    entries = []
+    for key, last_id in last_ids.items():
+        match = KEY_WITH_EPOCH.fullmatch(key)
+        origin, epoch = (match[1], match[2]) if match else (key, None)
+        entries.append(pb.VersionVectorEntry(origin=origin, epoch=epoch, last_id=last_id))
+    return entries
 
 
 def name(node: NodeRef) -> str:

@@ -6,7 +6,8 @@ and a field annotated ``X | None`` is None if the protobuf field is unset.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime, timezone
 from enum import Enum
 from functools import cache, partial
@@ -17,7 +18,7 @@ from typing import Any, TypeVar, get_args, get_origin, get_type_hints
 from google.protobuf.message import Message as ProtoMessage
 
 from peerster import models
-from peerster._requests import enum_prefix
+from peerster._requests import KEY_WITH_EPOCH, enum_prefix
 from peerster.enums import FaultKind, NetworkEventKind
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
@@ -32,8 +33,18 @@ def convert(model: type[Model], message: ProtoMessage, **overrides: object) -> M
     return model(**{name: read(message) for name, read in readers.items()}, **overrides)
 
 
-def version_vector(entries: Iterable[pb.VersionVectorEntry]) -> dict[str, int]:
-    return {entry.origin: entry.last_id for entry in entries}
+def version_vector(entries: Sequence[pb.VersionVectorEntry]) -> dict[str, int]:
+    return {key: last_id for key, last_id in _last_ids(entries).items() if last_id > 0}
+
+
+def _last_ids(entries: Sequence[pb.VersionVectorEntry]) -> dict[str, int]:
+    """Returns the last ID of each entry. A key includes the epoch if the name alone would be ambiguous."""
+    counts = Counter(entry.origin for entry in entries)
+    last_ids = {}
+    for entry in entries:
+        needs_epoch = entry.epoch and (counts[entry.origin] > 1 or KEY_WITH_EPOCH.fullmatch(entry.origin))
+        last_ids[f"{entry.origin}@{entry.epoch}" if needs_epoch else entry.origin] = entry.last_id
+    return last_ids
 
 
 def settings(entries: Iterable[pb.Setting]) -> dict[str, float]:
@@ -73,7 +84,7 @@ def report(response: npb.GetReportResponse) -> models.Report:
     return convert(models.Report, response.report, result=result, digest=response.digest, json=response.json)
 
 
-_DICT_CONVERTERS: dict[str, _Converter] = {"VersionVectorEntry": version_vector, "Setting": settings}
+_DICT_CONVERTERS: dict[str, _Converter] = {"VersionVectorEntry": _last_ids, "Setting": settings}
 
 
 @cache

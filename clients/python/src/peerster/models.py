@@ -2,7 +2,7 @@
 
 The types are frozen dataclasses that mirror the messages in docs/reference/api.md. Durations are seconds, timestamps are
 timezone-aware datetimes in UTC, and a version vector maps each origin to the highest ID up to which a node has every
-rumor.
+rumor. Its keys are node names, or ``name@epoch`` if a name has several epochs.
 """
 
 from __future__ import annotations

@@ -7,10 +7,10 @@ import { connectToServer, type ServerConnection } from '../../../../clients/type
 import { fromDuration, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { isUnreachable, PeersterError } from '../../../../clients/typescript/src/errors.js';
 import { selectNodes } from '../../../../clients/typescript/src/selection.js';
-import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
+import { fromVersionVector, pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
-import { MemberChangeReason, MemberState } from '../../../gen/peerster/v1/node.js';
+import { MemberChangeReason, MemberState, type VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import {
   FAULT_DURATION_FIELDS,
@@ -270,7 +270,7 @@ type Condition =
       readonly $case: 'delivered';
       readonly value: {
         readonly nodes?: api.DeepPartial<api.NodeSelection>;
-        readonly versionVector: { readonly origin: string; readonly lastId: number }[];
+        readonly versionVector: VersionVectorEntry[];
       };
     };
 
@@ -281,7 +281,7 @@ function readCondition([kind, origin, id = '']: readonly string[], at: string | 
       'invalid condition: expected "converged" or "rumor ORIGIN ID", for example "run-until rumor alice 1"',
     );
   const nodes = at === undefined ? {} : { nodes: selectNodes(at.split(',')) };
-  return { $case: 'delivered', value: { ...nodes, versionVector: [{ origin, lastId: Number(id) }] } };
+  return { $case: 'delivered', value: { ...nodes, versionVector: fromVersionVector({ [origin]: Number(id) }) } };
 }
 
 /** The options that set the ID and the duration of a fault. */

@@ -109,7 +109,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     args: [
       [
         '<condition...>',
-        'condition to wait for: "converged" (every node has every rumor) or "rumor ORIGIN ID" (the rumor has been delivered)',
+        'condition to wait for: "converged" (every node has every rumor) or "rumor ORIGIN ID" (the rumor has been delivered; ORIGIN is NAME or NAME@EPOCH)',
       ],
     ],
     options: [

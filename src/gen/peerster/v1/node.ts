@@ -826,8 +826,8 @@ export interface VersionVectorEntry {
   lastId: number;
   /**
    * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
-   * meaning of a request that omits the epoch.
+   * per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumors
+   * describes the meaning of a request that omits the epoch.
    */
   epoch?: string | undefined;
 }
@@ -1953,7 +1953,7 @@ export interface AwaitRumorsRequest {
 
 /** Response message for NodeService.AwaitRumors. */
 export interface AwaitRumorsResponse {
-  /** The node's current version vector entries for the requested origins. */
+  /** The node's current version vector entries for the requested origins, in the order of the request. */
   versionVector: VersionVectorEntry[];
 }
 
@@ -12851,6 +12851,9 @@ export const NodeServiceDefinition = {
     /**
      * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
      * every rumor.
+     *
+     * In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+     * If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
      */
     getVersionVector: {
       name: "GetVersionVector",
@@ -12875,9 +12878,10 @@ export const NodeServiceDefinition = {
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
      * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-     *   IDs. Metadata: `missing`, `missingOriginCount`.
+     *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+     *   `missingOriginCount`.
      * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-     *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+     *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
      *   Only the testbed detects this. A standalone node accepts either message.
      */
     awaitRumors: {
@@ -13322,6 +13326,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
    * every rumor.
+   *
+   * In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+   * If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
    */
   getVersionVector(
     request: GetVersionVectorRequest,
@@ -13342,9 +13349,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-   *   IDs. Metadata: `missing`, `missingOriginCount`.
+   *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+   *   `missingOriginCount`.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    *   Only the testbed detects this. A standalone node accepts either message.
    */
   awaitRumors(
@@ -13773,6 +13781,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
    * every rumor.
+   *
+   * In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+   * If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
    */
   getVersionVector(
     request: DeepPartial<GetVersionVectorRequest>,
@@ -13793,9 +13804,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-   *   IDs. Metadata: `missing`, `missingOriginCount`.
+   *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+   *   `missingOriginCount`.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    *   Only the testbed detects this. A standalone node accepts either message.
    */
   awaitRumors(

@@ -2216,7 +2216,10 @@ export interface AwaitConvergedResponse {
   time:
     | Duration
     | undefined;
-  /** The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload. */
+  /**
+   * The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload.
+   * If no running node has the epoch in which a listed origin last published, that epoch has an entry with `last_id` 0.
+   */
   versionVector: VersionVectorEntry[];
 }
 
@@ -20202,7 +20205,7 @@ export const NetworkServiceDefinition = {
      * Errors:
      *
      * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-     *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+     *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
      */
     runUntil: {
       name: "RunUntil",
@@ -20273,7 +20276,7 @@ export const NetworkServiceDefinition = {
      * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
      *   settled, and explains why missing rumors have not arrived.
      * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-     *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+     *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
      */
     awaitConverged: {
       name: "AwaitConverged",
@@ -20611,7 +20614,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * Errors:
    *
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    */
   runUntil(request: RunUntilRequest, context: CallContext & CallContextExt): Promise<DeepPartial<RunUntilResponse>>;
   /**
@@ -20664,7 +20667,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
    *   settled, and explains why missing rumors have not arrived.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    */
   awaitConverged(
     request: AwaitConvergedRequest,
@@ -20953,7 +20956,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * Errors:
    *
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    */
   runUntil(request: DeepPartial<RunUntilRequest>, options?: CallOptions & CallOptionsExt): Promise<RunUntilResponse>;
   /**
@@ -21006,7 +21009,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
    *   settled, and explains why missing rumors have not arrived.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    */
   awaitConverged(
     request: DeepPartial<AwaitConvergedRequest>,

@@ -358,7 +358,7 @@ async function* recordDownload({ hosted, node, call, forward }: RoutedCall, requ
 const OTHER_FAILURES: readonly ErrorCode[] = ['DOWNLOAD_CANCELED', 'CORRUPT_FILE', 'DISK_FAILED'];
 
 /** Reports whether a call failed with `reason`. The reason of a node in another process is in the call's trailers. */
-function hasReason(error: unknown, reason: ErrorCode, { trailer }: CallContext): boolean {
+export function hasReason(error: unknown, reason: ErrorCode, { trailer }: CallContext): boolean {
   if (error instanceof PeersterError) return error.code === reason;
   const details = trailer.get(STATUS_DETAILS_KEY);
   return error instanceof ServerError && details !== undefined && new TextDecoder().decode(details).includes(reason);

@@ -101,7 +101,7 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
     ...splitOrigin(origin),
     lastId: nextId - 1,
   }));
-  return { time: toDuration(engine.time.now), versionVector };
+  return { time: toDuration(engine.time.now), versionVector: hosted.latestOrigins.disambiguate(versionVector) };
 };
 
 /**
@@ -299,6 +299,12 @@ export function explainNetwork(hosted: HostedNetwork, settlement: Settlement): a
   };
 }
 
+/** Describes a rumor that no running node has. */
+export function describeUnavailableRumor({ engine, network }: HostedNetwork, origin: string, id: number): string {
+  const lastKnown = highestStoredId(engine, origin);
+  return `no running node has rumor ${id} from ${network.recorder.origins.format(origin)}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
+}
+
 /** Explains why a node is missing a rumor. Throws UNKNOWN_NODE or INVALID_REQUEST. */
 export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api.ExplainResponse {
   const { id, node: name } = rumor;
@@ -318,8 +324,7 @@ export function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api
       deliveries: [],
     };
   const isStored = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
-  const lastKnown = highestStoredId(engine, origin);
-  const noReplica = `no running node has rumor ${id} from ${network.recorder.origins.format(origin)}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
+  const noReplica = describeUnavailableRumor(hosted, origin, id);
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
   const messages = toMessages(hosted, [{ node, origin, first, last: id }]);
   return {

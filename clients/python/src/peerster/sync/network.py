@@ -507,7 +507,7 @@ class Network:
             timeout: Maximum time to wait, in seconds of network time.
 
         Returns:
-            The version vector that the nodes share.
+            The version vector that the nodes share, with the same kinds of keys as in ``Node.version_vector``.
 
         Raises:
             PeersterError: TIMED_OUT if the network does not converge. The message describes what has not settled.

@@ -435,6 +435,7 @@ class Node:
     def await_rumors(self, version_vector: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
         """Waits until the node has every rumor in a version vector. An emulated network runs during the wait.
 
+        A key is a name or ``name@epoch``, as in the results of ``version_vector`` and ``await_converged``.
         In a network, a name refers to the epoch in which that node last published a message. On a standalone node, a
         name refers to the latest epoch that the waiting node has seen, so the wait can match a message from an earlier
         run, even with a data directory. To wait for a specific message, use ``await_message``.
@@ -444,19 +445,23 @@ class Node:
             timeout: Maximum time to wait, in seconds.
 
         Returns:
-            The node's version vector entries for the requested origins.
+            The node's version vector entries under the requested keys.
 
         Raises:
             PeersterError: TIMED_OUT if rumors are still missing. The message lists their origins and IDs.
                 INVALID_STATE if nodes of a network in the course mode have different messages under an awaited ID.
             ValueError: ``version_vector`` is empty.
         """
+        keys = list(version_vector)
         request = pb.AwaitRumorsRequest(version_vector=to.version_vector(version_vector), timeout=to.duration(timeout))
         response = self._call(self.rpc.AwaitRumors, request, timeout=None)
-        return _responses.version_vector(response.version_vector)
+        return {key: entry.last_id for key, entry in zip(keys, response.version_vector, strict=True)}
 
     def version_vector(self) -> dict[str, int]:
-        """Returns, for each origin, the highest ID up to which the node has every rumor."""
+        """Returns, for each origin, the highest ID up to which the node has every rumor.
+
+        If a name has several epochs because its node has restarted, the keys have the form ``name@epoch``.
+        """
         response = self._call(self.rpc.GetVersionVector, pb.GetVersionVectorRequest())
         return _responses.version_vector(response.version_vector)
 

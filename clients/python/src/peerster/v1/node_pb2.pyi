@@ -613,8 +613,8 @@ class VersionVectorEntry(google.protobuf.message.Message):
     """
     epoch: builtins.str
     """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-    per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
-    meaning of a request that omits the epoch.
+    per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumors
+    describes the meaning of a request that omits the epoch.
     """
     def __init__(
         self,
@@ -3016,7 +3016,7 @@ class AwaitRumorsResponse(google.protobuf.message.Message):
     VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
-        """The node's current version vector entries for the requested origins."""
+        """The node's current version vector entries for the requested origins, in the order of the request."""
 
     def __init__(
         self,

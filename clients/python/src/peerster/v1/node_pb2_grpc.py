@@ -592,6 +592,9 @@ class NodeServiceServicer(object):
     def GetVersionVector(self, request, context):
         """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
         every rumor.
+
+        In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+        If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -612,9 +615,10 @@ class NodeServiceServicer(object):
 
         - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
         - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-        IDs. Metadata: `missing`, `missingOriginCount`.
+        IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+        `missingOriginCount`.
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-        because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+        because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
         Only the testbed detects this. A standalone node accepts either message.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -472,6 +472,9 @@ class NodeServiceStub:
     ]
     """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
     every rumor.
+
+    In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+    If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
     """
 
     AwaitRumors: grpc.UnaryUnaryMultiCallable[
@@ -492,9 +495,10 @@ class NodeServiceStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
     - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-      IDs. Metadata: `missing`, `missingOriginCount`.
+      IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+      `missingOriginCount`.
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
       Only the testbed detects this. A standalone node accepts either message.
     """
 
@@ -947,6 +951,9 @@ class NodeServiceAsyncStub:
     ]
     """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
     every rumor.
+
+    In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+    If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
     """
 
     AwaitRumors: grpc.aio.UnaryUnaryMultiCallable[
@@ -967,9 +974,10 @@ class NodeServiceAsyncStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
     - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-      IDs. Metadata: `missing`, `missingOriginCount`.
+      IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+      `missingOriginCount`.
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
       Only the testbed detects this. A standalone node accepts either message.
     """
 
@@ -1470,6 +1478,9 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1.node_pb2.GetVersionVectorResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetVersionVectorResponse]]:
         """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
         every rumor.
+
+        In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+        If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
         """
 
     @abc.abstractmethod
@@ -1492,9 +1503,10 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
         - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-          IDs. Metadata: `missing`, `missingOriginCount`.
+          IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+          `missingOriginCount`.
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-          because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+          because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
           Only the testbed detects this. A standalone node accepts either message.
         """
 

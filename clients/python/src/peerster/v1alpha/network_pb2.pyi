@@ -3551,7 +3551,9 @@ class AwaitConvergedResponse(google.protobuf.message.Message):
 
     @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.VersionVectorEntry]:
-        """The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload."""
+        """The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload.
+        If no running node has the epoch in which a listed origin last published, that epoch has an entry with `last_id` 0.
+        """
 
     def __init__(
         self,

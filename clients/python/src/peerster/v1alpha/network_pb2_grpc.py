@@ -423,7 +423,7 @@ class NetworkServiceServicer(object):
         Errors:
 
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-        because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+        because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -482,7 +482,7 @@ class NetworkServiceServicer(object):
         - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
         settled, and explains why missing rumors have not arrived.
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-        because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+        because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

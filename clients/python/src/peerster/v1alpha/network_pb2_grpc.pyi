@@ -276,7 +276,7 @@ class NetworkServiceStub:
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     """
 
     RunEventLoop: grpc.StreamStreamMultiCallable[
@@ -335,7 +335,7 @@ class NetworkServiceStub:
     - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
       settled, and explains why missing rumors have not arrived.
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     """
 
     WatchNetwork: grpc.UnaryStreamMultiCallable[
@@ -660,7 +660,7 @@ class NetworkServiceAsyncStub:
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     """
 
     RunEventLoop: grpc.aio.StreamStreamMultiCallable[
@@ -719,7 +719,7 @@ class NetworkServiceAsyncStub:
     - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
       settled, and explains why missing rumors have not arrived.
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-      because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+      because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     """
 
     WatchNetwork: grpc.aio.UnaryStreamMultiCallable[
@@ -1084,7 +1084,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-          because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+          because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
         """
 
     @abc.abstractmethod
@@ -1149,7 +1149,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
           settled, and explains why missing rumors have not arrived.
         - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-          because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+          because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
         """
 
     @abc.abstractmethod

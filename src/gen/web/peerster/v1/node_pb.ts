@@ -238,8 +238,8 @@ export type VersionVectorEntry = Message<"peerster.v1.VersionVectorEntry"> & {
 
   /**
    * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
-   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. AwaitRumors describes the
-   * meaning of a request that omits the epoch.
+   * per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumors
+   * describes the meaning of a request that omits the epoch.
    *
    * @generated from field: optional string epoch = 3;
    */
@@ -3058,7 +3058,7 @@ export const AwaitRumorsRequestSchema: GenMessage<AwaitRumorsRequest> = /*@__PUR
  */
 export type AwaitRumorsResponse = Message<"peerster.v1.AwaitRumorsResponse"> & {
   /**
-   * The node's current version vector entries for the requested origins.
+   * The node's current version vector entries for the requested origins, in the order of the request.
    *
    * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 1;
    */
@@ -4440,6 +4440,9 @@ export const NodeService: GenService<{
    * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
    * every rumor.
    *
+   * In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
+   * If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
+   *
    * @generated from rpc peerster.v1.NodeService.GetVersionVector
    */
   getVersionVector: {
@@ -4462,9 +4465,10 @@ export const NodeService: GenService<{
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
    * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
-   *   IDs. Metadata: `missing`, `missingOriginCount`.
+   *   IDs. Metadata: `missing` (a JSON array of objects with `origin`, `firstId`, `lastId` and, if known, `epoch`),
+   *   `missingOriginCount`.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    *   Only the testbed detects this. A standalone node accepts either message.
    *
    * @generated from rpc peerster.v1.NodeService.AwaitRumors

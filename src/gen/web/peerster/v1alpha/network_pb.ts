@@ -3682,6 +3682,7 @@ export type AwaitConvergedResponse = Message<"peerster.v1alpha.AwaitConvergedRes
 
   /**
    * The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload.
+   * If no running node has the epoch in which a listed origin last published, that epoch has an entry with `last_id` 0.
    *
    * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 2;
    */
@@ -6573,7 +6574,7 @@ export const NetworkService: GenService<{
    * Errors:
    *
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.RunUntil
    */
@@ -6641,7 +6642,7 @@ export const NetworkService: GenService<{
    * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
    *   settled, and explains why missing rumors have not arrived.
    * - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-   *   because a restarted node has reused the ID. Remove the course option, or give the nodes storage.
+   *   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.AwaitConverged
    */
