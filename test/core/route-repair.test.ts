@@ -111,6 +111,22 @@ describe('holding packets', () => {
     expect(node.wait(1_000).takeEvents('route-repair')).toMatchObject([{ destination: 'Bob', step: 'no-ack' }]);
   });
 
+  test('a node uses all attempts for a private message whose route loops, even if a discovery fails', () => {
+    const node = relay();
+    node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
+    for (let attempt = 0; attempt < 3; attempt++)
+      node
+        .receive(b, routeAck(node.takePackets('private')[0]?.packet.route?.ackId ?? 1, RouteOutcome.loop))
+        .wait(2_500);
+    expect(node.takeEvents('route-repair').map(({ step }) => step)).toEqual([
+      'loop',
+      'not-found',
+      'loop',
+      'not-found',
+      'undelivered',
+    ]);
+  });
+
   test('a node reports a private message that it gives up on, and then stays silent', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));

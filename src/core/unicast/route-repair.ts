@@ -618,9 +618,10 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Sends a held packet again after a discovery, or gives up if another attempt cannot succeed. */
   private resume(held: HeldPacket, isRepaired: boolean): void {
-    // A loop in the member graph ends as soon as the members' views agree.
+    // A loop in the member graph ends as soon as the members' views agree. Any other loop causes another discovery,
+    // which can succeed if the packets of this discovery were lost.
     const isMember = this.memberStateOf(held.packet.destination) !== undefined;
-    const mayBeTransient = isMember || held.failure === 'no-ack' || held.failure === 'no-route';
+    const mayBeTransient = isMember || held.failure !== 'hop-limit';
     if ((isRepaired || mayBeTransient) && this.hasRoute(held.packet.destination)) this.transmit(held);
     else this.giveUp(held);
   }
