@@ -335,6 +335,15 @@ describe('a former neighbor', () => {
     expect(node.node.neighbors).toEqual([a]);
   });
 
+  test('of a previous run is removed from the peers if it refuses a new link', () => {
+    const node = member([`${a.port}`])
+      .wait(0)
+      .receive(a, vector());
+    expect(node.node.neighbors).toEqual([a]);
+    answer(node, a, HandshakeType.redirect);
+    expect(node.node.neighbors).toEqual([]);
+  });
+
   test('of a previous run is told that the link is gone, and is removed from the peers', () => {
     const node = member().receive(a, vector(), keepalive(7, 9, 0));
     expect([lastKeepalive(node), node.node.neighbors]).toEqual([keepalive(0, 7, 0, KeepaliveType.close), []]);

@@ -275,12 +275,19 @@ export class Overlay implements LinkStateListener, Timer {
     if (packet.type !== KeepaliveType.close && this.dialer.find(from)?.challenge !== undefined) return true;
     const reply = declineLink(packet);
     if (reply !== undefined) this.context.outbox.send(reply, from);
-    // After a restart, this node discovers its previous neighbors from their gossip before it sees their keepalives.
-    if (peers.has(from) && !peers.isConfigured(from)) {
-      peers.remove(from);
-      this.markFormerNeighbor(from);
-    }
+    this.removeUnlinked(from);
     return true;
+  }
+
+  /**
+   * Removes a member that has become a peer without a link. After a restart, this node discovers its previous neighbors
+   * from their gossip, but they ignore its gossip once their old links have ended.
+   */
+  private removeUnlinked(member: Peer): void {
+    const { peers } = this.host;
+    if (!peers.has(member) || peers.isConfigured(member) || this.links.find(member) !== undefined) return;
+    peers.remove(member);
+    this.markFormerNeighbor(member);
   }
 
   private onHandshake(packet: Handshake, from: Peer): boolean {
@@ -384,6 +391,8 @@ export class Overlay implements LinkStateListener, Timer {
       this.establish({ ...reply, flags: reply.flags | dial.flags }, peer, offset);
       this.links.onAccepted(this.links.find(peer) as MemberLink, this.stamps.ageOf(reply.echo, offset));
     }
+    // The request has ended the member's link to this node's previous run, so no keepalive will follow a refusal.
+    this.removeUnlinked(peer);
     this.dialer.end(dial);
     this.isJoined = this.hasJoined;
     if (type !== HandshakeType.nameInUse || this.hasHadLink) return;
