@@ -15,6 +15,9 @@ import type { Oracle } from './oracle.js';
 import type { Reachability } from './reachability.js';
 import type { Property, Report } from './report.js';
 
+/** Number of times that a client repeats a call after NO_ROUTE. At 10% loss, a third of four-hop discoveries fail. */
+const MAX_ROUTE_RETRIES = 10;
+
 /** An operation of a client that has not succeeded yet. */
 interface Operation {
   readonly property: Property;
@@ -57,6 +60,7 @@ export class Workloads {
     const to = this.drawOther(node);
     if (to === undefined) return;
     const text = `<private ${++this.count}>`;
+    let retries = 0;
     let problem = 'it has not arrived';
     const send = (): void => {
       try {
@@ -64,11 +68,16 @@ export class Workloads {
       } catch (error) {
         if (!(error instanceof PeersterError)) throw error;
         problem = error.message;
+        // Packet loss can defeat every round of a discovery. The node has sent nothing then, so the client calls again.
+        if (error.code === 'NO_ROUTE' && this.features.has('packet loss') && ++retries <= MAX_ROUTE_RETRIES) call();
       }
     };
     const sendAfterStep = (): void => void network.time.at(network.now, send);
+    const call = (): void => {
+      if (!network.act(node, ({ services }) => services.findRoute(`n${to}`, sendAfterStep))) send();
+    };
     this.report.note('private messages', `n${node} sends a private message to n${to}`);
-    if (!network.act(node, ({ services }) => services.findRoute(`n${to}`, sendAfterStep))) send();
+    call();
     this.add('private messages', {
       poll: () => oracle.privateRecipients.has(text),
       describe: () => `the private message from n${node} to n${to} failed: ${problem}`,
