@@ -11,11 +11,15 @@ import { type SwarmResult, simulateSwarm } from './cluster/swarm.js';
  * found a bug, so each seed keeps the setup under which it is listed.
  */
 const SAMPLE: Readonly<Record<Setup, readonly number[]>> = {
-  defaults: [...[100, 110, 120, 130, 140, 150].flatMap((first) => [first, first + 1, first + 2, first + 3]), 8000281],
+  defaults: [
+    ...[100, 110, 120, 130, 140, 150].flatMap((first) => [first, first + 1, first + 2, first + 3]),
+    8000281,
+    9000573,
+  ],
   'plain nodes with options': [104, 114, 124, 7000874],
   cluster: [
     17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 1037, 1066, 20032, 20183, 20650,
-    500559, 2000010, 3000215, 7000136, 104877427, 664438801,
+    500559, 2000010, 3000215, 7000136, 9000247, 104877427, 664438801,
   ],
   'course mode': [163, 244, 321, 472, 922, 1021, 1024, 1083, 3866, 16129, 500035, 230830975, 664438567, 664438984],
 };

@@ -10,13 +10,13 @@
 // - `reading`: clients can read every entry that a node retains, unchanged. Only a damaged record may turn into a gap.
 //
 // The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
-// deletes, what a client of each node reads, and the bytes on the disks. It does not read version vectors,
-// acknowledgments or backlogs.
+// deletes, what a client of each node reads, the bytes on the disks, and the announcements of stops. It does not read
+// version vectors, acknowledgments or backlogs.
 
 import type { Node } from '../../../src/core/node.js';
 import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import type { Member } from '../../../src/core/protocol/member.js';
-import type { PrivateMessage } from '../../../src/core/protocol/packet.js';
+import { Capability, type PrivateMessage } from '../../../src/core/protocol/packet.js';
 import type { MessageLog } from '../../../src/core/rumors/log.js';
 import { type LogEntry, summarize } from '../../../src/core/rumors/log-entry.js';
 import type { VisibleEntry } from '../../../src/node/log-reader.js';
@@ -53,8 +53,8 @@ interface Message extends CheckedMessage {
   republished?: Message;
   /** The node whose graceful stop discarded the last copy without reporting it. */
   droppedBy?: number | undefined;
-  /** Start of the latest graceful stop, of any node, that has counted the message as not handed over. */
-  reportingStopAt?: number;
+  /** Whether a graceful stop of any node has counted the message as not handed over. */
+  isReported?: boolean;
 }
 
 /** One entry of a log. An entry has a message, a gap or the text of a private message, unless it is unidentified. */
@@ -67,6 +67,8 @@ export interface Entry {
   readonly isOwn: boolean;
   /** Number of entries that were saved when this entry was appended. */
   readonly savedBefore: number;
+  /** Whether the message arrived after the announcement of its sender's stop. */
+  readonly isHandover?: boolean;
   isDamaged?: boolean;
   /** Whether the entry was damaged in a backup, which has no index, and no later record of its epoch reveals its ID. */
   readonly mayBeUnidentified?: boolean;
@@ -91,6 +93,8 @@ interface Log {
   visibleCount: number;
   client?: LogClient;
   crashedAt?: number;
+  /** Start of the latest graceful stop that has reported all retained messages that no remaining node had. */
+  reportingStopAt?: number;
 }
 
 export class Oracle {
@@ -335,7 +339,9 @@ export class Oracle {
     // A message can still be in transit, or on the disk, when its node has stopped.
     message.droppedBy = undefined;
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
-    log.entries.push({ message, at: now, isOwn, savedBefore: log.visibleCount });
+    const { peers } = this.network.node(node)['parts'];
+    const isHandover = entry.receivedFrom !== undefined && peers.hasCapability(entry.receivedFrom, Capability.draining);
+    log.entries.push({ message, at: now, isOwn, isHandover, savedBefore: log.visibleCount });
   }
 
   /**
@@ -445,20 +451,24 @@ export class Oracle {
         other !== log &&
         (other.live !== undefined || (other.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - CONFIRMATION_MS),
     );
+    // A neighbor that began to stop later is responsible for what it has taken, and its announcement may have been lost.
+    const takers = [...others, ...this.allLogs.filter(({ reportingStopAt = 0 }) => reportingStopAt > startedAt)];
     const isStranded = (message: Message): boolean =>
-      message.isAcknowledged && !others.some((other) => hasPassed(other, message));
+      message.isAcknowledged && !takers.some((other) => hasPassed(other, message));
     const retained = this.listRetained(node).map(({ message }) => message);
     // A drain covers the messages that the node had when it began to stop, and those that stopping neighbors send later.
     // The sender of any other message must report that message in its own stop.
-    const isReportedBySender = ({ reportingStopAt = Number.NEGATIVE_INFINITY, receivedAt }: Message): boolean => {
-      const at = receivedAt.get(node) as number;
-      // A message that was sent just before its sender began to stop arrives after that time.
-      return startedAt < at && at <= reportingStopAt + this.delays.maxRoundTripMs / 2;
-    };
-    const stranded = retained.filter((message) => isStranded(message) && !isReportedBySender(message));
+    const isReportedBySender = ({ message, at, isHandover }: Copy): boolean =>
+      startedAt < at && !isHandover && message.isReported === true;
+    const stranded = this.listRetained(node)
+      .filter((copy) => isStranded(copy.message) && !isReportedBySender(copy))
+      .map(({ message }) => message);
     const remaining = others.filter((other) => !this.reachability.stopping.has(other.node));
     const unconfirmed = retained.filter((message) => !remaining.some((other) => hasPassed(other, message)));
-    if (reportedCount >= unconfirmed.length) for (const message of unconfirmed) message.reportingStopAt = startedAt;
+    if (reportedCount >= unconfirmed.length) {
+      log.reportingStopAt = startedAt;
+      for (const message of unconfirmed) message.isReported = true;
+    }
     // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently. Retention
     // on a disk has already logged a warning about it.
     const unseen = (this.features.has('disks') ? [] : log.entries)
