@@ -169,6 +169,15 @@ describe('Backlog', () => {
     expect(harness.publish(...texts(30)).node.backlogCount).toBe(20);
   });
 
+  test('protects the backlog without a neighbor only during a drain', () => {
+    const harness = open().publish(...texts(30));
+    const watch = harness.run((node) => node.progress.watch('all'));
+    expect(harness.wait(11_000).node.backlogCount).toBe(30);
+    expect(harness.node.backlogPosition).toBe(0);
+    watch.cancel();
+    expect(harness.wait(2_000).node.backlogCount).toBe(20);
+  });
+
   test('does not wait for a course node that is missing discarded messages', () => {
     const harness = new NodeHarness({ settings: { maxLogEntries: 20 } }).publish(...texts(30));
     expect(harness.receive(a, vector()).node.listPeers()).toMatchObject([{ reachability: 'reachable' }]);

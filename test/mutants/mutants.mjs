@@ -146,7 +146,7 @@ export const MUTANTS = [
   {
     name: 'only-copy-is-evicted-from-memory',
     file: 'src/core/delivery/backlog.ts',
-    find: 'if (id < progress.replicatedEnd(own) || !progress.hasRecipient(own)) return false;',
+    find: 'if (id < progress.replicatedEnd(own) || !this.isProtected(own)) return false;',
     replace: 'return false;',
     testFile: 'test/core/backlog.test.ts',
   },

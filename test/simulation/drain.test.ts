@@ -239,6 +239,13 @@ describe('a member that is still joining', () => {
   });
 });
 
+test('a graceful stop counts the messages beyond the log limit if the last neighbor becomes unreachable', () => {
+  const { network, nodes } = start('membership', 2, { settings: { maxLogEntries: 8 } });
+  nodes[0].stop();
+  publish(nodes[1], 20);
+  expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 20, messagesOnDisk: 0, isFailure: false }]);
+});
+
 test('a graceful stop ends before drainTimeout if a responsive neighbor takes no messages', () => {
   const { network, nodes } = start('membership', 2);
   const send = network.send.bind(network);

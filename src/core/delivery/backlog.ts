@@ -9,6 +9,9 @@
 //
 // Without such a neighbor, publishing never waits and retention applies as usual. Waiting would stop a lone or
 // partitioned node for as long as it stays alone. After a restart, `NodeStorage` first gives the neighbors time to answer.
+//
+// A draining node publishes nothing, so it keeps its backlog even without such a neighbor. The drain counts only stored
+// messages, and would mistake an eviction for a handover.
 
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -55,8 +58,7 @@ export class Backlog {
 
   /** The log position from which the disk must keep all entries, or Infinity if retention may delete any entry. */
   get firstPosition(): number {
-    const { progress } = this;
-    return this.findFirstPosition(progress.originsIn('own').filter((own) => progress.hasRecipient(own)));
+    return this.findFirstPosition(this.progress.originsIn('own').filter((own) => this.isProtected(own)));
   }
 
   /** The log position of the first message of the backlog even if no neighbor can receive it now, or Infinity. */
@@ -80,7 +82,7 @@ export class Backlog {
   /** Returns whether a message that the log is about to evict is part of the backlog. If so, retries the eviction later. */
   pins(own: Origin, id: number): boolean {
     const { progress } = this;
-    if (id < progress.replicatedEnd(own) || !progress.hasRecipient(own)) return false;
+    if (id < progress.replicatedEnd(own) || !this.isProtected(own)) return false;
     this.watch ??= progress.watch('own');
     return true;
   }
@@ -109,6 +111,10 @@ export class Backlog {
     if (rumors.log.usage < maxUsage || !this.isPinned) return false;
     context.outbox.onLimit?.('pinnedLog');
     return true;
+  }
+
+  private isProtected(own: Origin): boolean {
+    return this.progress.isDraining || this.progress.hasRecipient(own);
   }
 
   private findFirstPosition(origins: readonly Origin[]): number {

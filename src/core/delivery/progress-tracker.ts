@@ -180,6 +180,11 @@ export class ProgressTracker implements Timer {
     return scope === 'all' ? rumors.origins : [...this.ownNames].flatMap((name) => rumors.find(name) ?? []);
   }
 
+  /** Whether this node is draining. Only a drain watches all origins. */
+  get isDraining(): boolean {
+    return this.scope === 'all';
+  }
+
   /** The widest scope of the open watches. */
   private get scope(): ProgressScope {
     return this.watches.all.size > 0 ? 'all' : 'own';
@@ -391,7 +396,7 @@ export class ProgressTracker implements Timer {
     const needsReport = origins.length + ranges.length > 0;
     if (!needsStatus && !needsReport) return progress.rest(context.now + RENEWAL_AGE_MS);
     // A drain gives up on a neighbor after a silence of about `ackTimeout`, so several attempts must fit in that time.
-    const maxTimeout = settings.ackTimeout / (this.scope === 'all' ? 5 : 1) + neighbor.lag;
+    const maxTimeout = settings.ackTimeout / (this.isDraining ? 5 : 1) + neighbor.lag;
     progress.onQuery(context.now, queryTimeoutOf(neighbor), maxTimeout);
     if (needsStatus) this.requestStatus(neighbor);
     for (const { origin, lastId } of ranges) this.offer(this.parts.rumors.find(origin), lastId, neighbor);
