@@ -69,6 +69,8 @@ export interface Entry {
   readonly savedBefore: number;
   /** Whether the message arrived after the announcement of its sender's stop. */
   readonly isHandover?: boolean;
+  /** For a message that its origin has fetched back in the course mode, the lower IDs that were still lost. */
+  readonly overtakenIds?: readonly IdRange[];
   isDamaged?: boolean;
   /** Whether the entry was damaged in a backup, which has no index, and no later record of its epoch reveals its ID. */
   readonly mayBeUnidentified?: boolean;
@@ -341,7 +343,11 @@ export class Oracle {
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
     const { peers } = this.network.node(node)['parts'];
     const isHandover = entry.receivedFrom !== undefined && peers.hasCapability(entry.receivedFrom, Capability.draining);
-    log.entries.push({ message, at: now, isOwn, isHandover, savedBefore: log.visibleCount });
+    const lostIds = origin === `n${node}` && !isOwn ? this.network.node(node).rumors.lostOwnIds : [];
+    const overtakenIds = lostIds
+      .filter(({ to }) => to <= id)
+      .map(({ from, to }) => ({ epoch: message.epoch, firstId: from, lastId: to - 1 }));
+    log.entries.push({ message, at: now, isOwn, isHandover, overtakenIds, savedBefore: log.visibleCount });
   }
 
   /**
@@ -556,9 +562,9 @@ export class Oracle {
       this.allLogs.map(({ name, mayDecline, entries, visibleCount }) => ({
         name,
         mayDecline,
-        events: entries
-          .slice(0, visibleCount)
-          .flatMap(({ message, gap }) => (message && this.toChecked(message)) ?? gap ?? []),
+        events: orderRecovered(entries.slice(0, visibleCount)).flatMap(
+          ({ message, gap }) => (message && this.toChecked(message)) ?? gap ?? [],
+        ),
       })),
     );
     for (const problem of checker.failures) report.fail('history', problem);
@@ -600,6 +606,20 @@ export class Oracle {
 
 function isAcknowledgedOwn({ message, isOwn }: Entry): boolean {
   return isOwn && message?.isAcknowledged === true;
+}
+
+/**
+ * Moves each recovered message ahead of the messages that have overtaken it. In the course mode, a node that has stopped
+ * waiting for its lost messages logs them in the order of their arrival. They must still be complete and unique.
+ */
+function orderRecovered(entries: readonly Entry[]): readonly Entry[] {
+  const ordered: Entry[] = [];
+  for (const entry of entries) {
+    const { message } = entry;
+    const at = ordered.findIndex(({ overtakenIds }) => message && overtakenIds?.some((ids) => covers(ids, message)));
+    ordered.splice(at < 0 ? ordered.length : at, 0, entry);
+  }
+  return ordered;
 }
 
 function covers({ epoch, firstId, lastId }: IdRange, message: Message): boolean {
