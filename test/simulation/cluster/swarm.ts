@@ -30,6 +30,8 @@ import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
 const HEAL_TIMEOUT_MS = 180_000;
+/** Time within which an overdue ID recovery must make progress, in milliseconds. */
+const MAX_RECOVERY_PAUSE_MS = 30_000;
 /** Maximum number of nodes that a run creates. */
 const MAX_NODES = 7;
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
@@ -556,6 +558,7 @@ class Swarm {
       network.control(node)?.command((core) => core.checkStartup(() => true));
       const findProblem = (): string | undefined => findReadinessProblem(network.node(node));
       await this.waitUntil(() => findProblem() === undefined, 100);
+      if (this.features.has('small queues')) await this.awaitIdRecovery(node);
       if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
       // The only seed and a node without membership are ready without the history.
       if (!this.features.has('membership') || this.mustReturn(node)) await this.checkConvergence();
@@ -568,6 +571,19 @@ class Swarm {
       const lost = owed.filter((label) => !readable.has(label));
       if (lost.length > 0)
         report.fail('replacement', `n${node} has lost ${lost.length} messages, including ${lost[0]}`);
+    }
+  }
+
+  /**
+   * Waits while a node in the course mode keeps receiving its earlier rumors, all of which it needs to become ready. A
+   * message that overflows a small queue needs several transmissions, so the transfer can exceed `HEAL_TIMEOUT_MS`.
+   */
+  private async awaitIdRecovery(node: number): Promise<void> {
+    const core = this.network.node(node);
+    let nextId = 1;
+    while (!core.isSettled && core.nextId(core.name) > nextId) {
+      nextId = core.nextId(core.name);
+      await this.wait(MAX_RECOVERY_PAUSE_MS);
     }
   }
 
