@@ -27,7 +27,7 @@ import { runCommand } from '../support/run-command.js';
 function readWrapper(command: 'node' | 'client'): string {
   const page = readFileSync(new URL('../../docs/guides/epfl-course.md', import.meta.url), 'utf8');
   const wrappers = [...page.matchAll(/```bash\n(.*?)```/gs)].map(([, lines]) => lines as string);
-  return wrappers.find((lines) => lines.includes(`peerster.cjs ${command} "$@"`)) as string;
+  return wrappers.find((lines) => lines.includes(`peerster.cjs ${command} `)) as string;
 }
 
 /**

@@ -33,7 +33,7 @@ describe('TLS with copied client credentials', () => {
       errorLines: [],
     });
     expect((await runCommand('call', 'GetVersionVector', ...at)).lines).toEqual([
-      '{"versionVector":[{"origin":"alice","lastId":1}]}',
+      expect.stringMatching(/^\{"versionVector":\[\{"origin":"alice","lastId":1,"epoch":"\w{16}"\}\]\}$/),
     ]);
     const [, port] = node.info.uiAddress.split(':');
     const client = await runCommandWith(
