@@ -3,15 +3,17 @@
 // The program can write only to its working directory and its home directory. It has read-only access to the system's
 // programs and the language toolchains. It either shares the network namespace of its parent, which isolated-run.ts can
 // cut off from the outside, or has only a loopback interface.
-import { execFile, execFileSync } from 'node:child_process';
+
+import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { release } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { readProcFile } from '../../node/proc-file.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import type { ProgramLimits } from '../scenario/external/external-program.js';
+import { findOnPath, findToolchains, listHomeDirectories, type Toolchains } from './toolchains.js';
 
 /**
  * The resources that a sandboxed program can access, in addition to its working directory and the system's programs.
@@ -24,7 +26,7 @@ export interface Sandbox {
   readonly network: 'shared' | 'none';
   /** Host directory that serves as the program's home directory and as /tmp. */
   readonly home: string;
-  /** Additional directories that the program can read, such as toolchains. */
+  /** Additional files and directories that the program can read, such as toolchains. */
   readonly readable: readonly string[];
   /** Host directory of a shared build cache, which the program can read at `SANDBOX_PATHS.cache`. */
   readonly cache?: string | undefined;
@@ -83,13 +85,10 @@ export function commandInSandbox(
   limits: Partial<ProgramLimits>,
 ): readonly string[] {
   const { network, home, readable, cache } = sandbox;
-  const systemFiles = readdirSync('/etc').filter((name) => SYSTEM_FILES.test(name));
-  const visible = [...SYSTEM_DIRECTORIES, ...systemFiles.map((name) => `/etc/${name}`), ...readable];
   return [
     ...[findBubblewrap(), '--die-with-parent', '--unshare-pid', '--unshare-ipc', '--unshare-uts'],
     ...(network === 'none' ? ['--unshare-net'] : []),
-    ...ancestorDirectories(visible).flatMap((path) => ['--perms', '0755', '--dir', path]),
-    ...visible.flatMap((path) => ['--ro-bind-try', path, path]),
+    ...readOnlyMounts(readable),
     ...(cache === undefined ? [] : ['--ro-bind-try', cache, SANDBOX_PATHS.cache]),
     ...['--symlink', `${SANDBOX_PATHS.home}/.passwd`, '/etc/passwd'],
     ...['--proc', '/proc', '--dev', '/dev', '--bind', home, '/dev/shm', '--bind', home, SANDBOX_PATHS.home],
@@ -110,6 +109,39 @@ export function commandInSandbox(
   ];
 }
 
+/** Returns the bubblewrap options that mount the system's programs and the `readable` paths, but no home directory. */
+function readOnlyMounts(readable: readonly string[]): readonly string[] {
+  const systemFiles = readdirSync('/etc').flatMap((name) => (SYSTEM_FILES.test(name) ? `/etc/${name}` : []));
+  // Some sites have home directories such as /usr/home/alice. Those of service accounts, such as /usr/sbin, must stay.
+  const hidden = listHomeDirectories().filter((home) => dirname(home).startsWith('/usr/'));
+  const isMissing = (path: string): boolean => !isWithin(path, SYSTEM_DIRECTORIES) || isWithin(path, hidden);
+  // A toolchain can be inside another one, as the JDK of a conda environment is.
+  const paths = [...systemFiles, ...readable].filter((path) => isMissing(path) && !isWithin(dirname(path), readable));
+  return [
+    ...ancestorDirectories(SYSTEM_DIRECTORIES).flatMap(createDirectory),
+    ...SYSTEM_DIRECTORIES.flatMap((path) => ['--ro-bind-try', path, path]),
+    ...hidden.flatMap((path) => ['--tmpfs', path]),
+    ...ancestorDirectories(paths).filter(isMissing).flatMap(createDirectory),
+    ...paths.flatMap((path) =>
+      isProgramLink(path) ? ['--symlink', readlinkSync(path), path] : ['--ro-bind-try', path, path],
+    ),
+    ...hidden.flatMap((path) => ['--remount-ro', path]),
+  ];
+}
+
+function createDirectory(path: string): readonly string[] {
+  return ['--perms', '0755', '--dir', path];
+}
+
+function isWithin(path: string, directories: readonly string[]): boolean {
+  return directories.some((directory) => path === directory || path.startsWith(`${directory}/`));
+}
+
+/** Returns whether a path is a link such as bin/npm, whose target finds its other files relative to its real path. */
+function isProgramLink(path: string): boolean {
+  return basename(dirname(path)) === 'bin' && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+}
+
 /**
  * Returns the ancestor directories of the given paths, outermost first. The sandbox must create them with mode 0755, or
  * only root could traverse them.
@@ -119,9 +151,7 @@ function ancestorDirectories(paths: readonly string[]): readonly string[] {
     const names = path.split('/').slice(1, -1);
     return names.map((_, at) => `/${names.slice(0, at + 1).join('/')}`);
   });
-  return [...new Set(ancestors)].filter(
-    (path) => !SYSTEM_DIRECTORIES.some((directory) => path === directory || path.startsWith(`${directory}/`)),
-  );
+  return [...new Set(ancestors)];
 }
 
 /** Returns whether this process runs as the real root user, as opposed to root within a user namespace. */
@@ -176,11 +206,13 @@ export async function prepareSandbox(directory: string): Promise<void> {
   if (isRealRootUser()) await promisify(execFile)(command, args);
 }
 
+let toolchains: Toolchains | undefined;
+
 /** Returns the sandbox configuration for a directory that `prepareSandbox` has prepared. */
 export function sandboxOf(directory: string, network: Sandbox['network'] = 'shared'): Sandbox {
   toolchains ??= findToolchains();
-  const path = [...toolchains.map((each) => join(each, 'bin')), '/usr/bin', '/bin'];
-  return { network, home: `${directory}-home`, readable: toolchains, env: { PATH: path.join(delimiter) } };
+  const path = [...toolchains.binDirectories, '/usr/bin', '/bin'];
+  return { network, home: `${directory}-home`, readable: toolchains.readable, env: { PATH: path.join(delimiter) } };
 }
 
 /** Returns a `chown` command that changes the owner of the directories to a random unused user ID. */
@@ -189,48 +221,7 @@ export function chownCommand(...directories: readonly string[]): readonly [strin
   return ['chown', '-R', '-h', `${id}:${id}`, ...directories];
 }
 
-/**
- * Commands that print the root directory of each toolchain. Searching PATH is not enough because version managers
- * install shims.
- */
-const TOOLCHAIN_QUERIES: readonly (readonly [program: string, ...args: string[]])[] = [
-  ['go', 'env', 'GOROOT'],
-  ['python3', '-I', '-c', 'import sys; print(sys.base_prefix)'],
-  ['rustc', '--print', 'sysroot'],
-];
-
-/** Cached root directories of this machine's compilers and interpreters, which are mounted into each sandbox. */
-let toolchains: readonly string[] | undefined;
-
-function findToolchains(): readonly string[] {
-  const queried = TOOLCHAIN_QUERIES.flatMap(queryToolchain);
-  const resolved = ['java', 'mvn', 'make', 'cc'].flatMap(findInstallPrefix);
-  const directories = [...queried, ...resolved, dirname(dirname(realpathSync(process.execPath)))];
-  return [...new Set(directories)].filter((directory) => directory !== '/' && existsSync(join(directory, 'bin')));
-}
-
-function queryToolchain([program, ...args]: readonly [string, ...string[]]): string[] {
-  try {
-    return [execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()];
-  } catch {
-    return []; // The toolchain is not installed.
-  }
-}
-
 /** Returns the full path of `bwrap`. The sandbox has a different PATH, which may not contain the executable. */
 export function findBubblewrap(): string {
-  return join(directoryOnPath('bwrap') ?? '', 'bwrap');
-}
-
-function directoryOnPath(program: string): string | undefined {
-  return (process.env['PATH'] ?? '').split(delimiter).find((each) => each !== '' && existsSync(join(each, program)));
-}
-
-/**
- * Returns the installation prefix of a program on PATH (the parent of its `bin` directory), after resolving symbolic
- * links.
- */
-function findInstallPrefix(program: string): string[] {
-  const directory = directoryOnPath(program);
-  return directory === undefined ? [] : [dirname(dirname(realpathSync(join(directory, program))))];
+  return findOnPath('bwrap') ?? 'bwrap';
 }
