@@ -9,11 +9,18 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { PeersterError } from '../../core/protocol/errors.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { decodePercentEncoding } from '../call-context.js';
 import { getSubjectField } from './certificate-subject.js';
 import { getRequiredScope } from './method-scopes.js';
-import { type AccessScope, includesScope, isScope, missingScopeError, SCOPE_METADATA_KEY } from './scope.js';
+import {
+  type AccessScope,
+  includesScope,
+  isScope,
+  limitScope,
+  missingScopeError,
+  SCOPE_METADATA_KEY,
+} from './scope.js';
 import type { TokenFile } from './token-file.js';
 
 /** A call whose headers have been received but whose body has not been read yet. */
@@ -112,7 +119,7 @@ export class AccessControl {
     const required = getRequiredScope(call.path);
     if (required === 'public') return undefined;
     const scope = this.authenticate(call);
-    const method = call.path.slice(call.path.lastIndexOf('/') + 1);
+    const method = methodName(call.path);
     if (required === undefined)
       throw new PeersterError(
         'MISSING_SCOPE',
@@ -191,21 +198,35 @@ function describeVerifyError(code: string, name: string, { validFrom, validTo }:
 }
 
 /**
- * Authorizes an HTTP request for the method at `path`, and stores the caller's scope in the request headers. If the
- * credentials later become invalid, `end` is called repeatedly until the response closes.
+ * Authorizes an HTTP request for the method at `path`, and stores the caller's scope in the request headers. The
+ * request can lower its scope, even if the port has no access control. If the credentials later become invalid, `end`
+ * is called repeatedly until the response closes.
  *
- * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
+ * @throws PeersterError with the code UNAUTHENTICATED, MISSING_SCOPE or INVALID_REQUEST.
  */
 export function authorizeRequest(
   request: IncomingMessage,
   response: ServerResponse,
-  access: AccessControl,
+  access: AccessControl | undefined,
   { path, end }: { readonly path: string; readonly end: (reason: PeersterError) => void },
 ): void {
   const { headers } = request;
-  delete headers[SCOPE_METADATA_KEY]; // Never trust a scope that the client supplied.
-  const scope = access.authorize({ path, ...readCredentials(request), response, end });
-  if (scope !== undefined) headers[SCOPE_METADATA_KEY] = scope;
+  const granted = access?.authorize({ path, ...readCredentials(request), response, end });
+  const requested = headers[SCOPE_METADATA_KEY]?.toString();
+  if (requested !== undefined) {
+    if (!isScope(requested))
+      throw invalidRequest(`invalid ${SCOPE_METADATA_KEY} header "${requested}": must be read, write or admin`);
+    const required = getRequiredScope(path);
+    if (required !== undefined && required !== 'public' && !includesScope(requested, required))
+      throw missingScopeError(methodName(path), required, requested);
+  }
+  const scope = access === undefined ? requested : limitScope(granted, requested);
+  if (scope === undefined) delete headers[SCOPE_METADATA_KEY];
+  else headers[SCOPE_METADATA_KEY] = scope;
+}
+
+function methodName(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
 }
 
 /**

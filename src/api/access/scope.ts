@@ -21,7 +21,8 @@ export function includesScope(scope: AccessScope, required: AccessScope): boolea
 
 /**
  * Returns the effective scope of a call. A caller may request a scope lower than the granted scope, but never a higher
- * one. The network server uses this to forward a call with the scope of the original caller.
+ * one. The network server uses this to forward a call with the scope of the original caller, and the web UI uses it
+ * for replay links.
  */
 export function limitScope(granted: AccessScope | undefined, requested: unknown): AccessScope | undefined {
   return granted !== undefined &&
@@ -40,14 +41,15 @@ export function getScope({ metadata }: CallContext): string {
   return metadata.get(SCOPE_METADATA_KEY) ?? '';
 }
 
-/** Reports whether the call arrived on a server that authenticates clients with certificates or tokens. */
+/** Reports whether the call has a scope, because the server authenticates clients or the caller has requested one. */
 export function hasAccessControl({ metadata }: CallContext): boolean {
   return metadata.has(SCOPE_METADATA_KEY);
 }
 
 /**
  * Throws MISSING_SCOPE unless the caller has the required scope. Handlers use this for requests that need a higher
- * scope than the method does in general. A server without access control allows every request.
+ * scope than the method does in general. A server without access control allows every request that has not lowered
+ * its own scope.
  *
  * @param action Description of the requested operation, for the error message.
  */

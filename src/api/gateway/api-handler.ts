@@ -52,7 +52,7 @@ export function createApiHandler(
     response.once('close', () => (response.writableFinished && response.statusCode !== 429) || call.abort());
     for (const [name, value] of NO_BUFFERING_HEADERS) response.setHeader(name, value);
     try {
-      if (access !== undefined) authorize(request, response, access, call);
+      authorize(request, response, access, call);
       await (isTransfer(request) ? handleFile : handleCall)(request, response, call.signal);
       // The Connect library refuses a large request itself, without throwing.
       if (!isTransfer(request) && Number(request.headers['content-length']) > LIMITS.requestBytes)
@@ -72,7 +72,7 @@ function isTransfer({ url = '' }: IncomingMessage): boolean {
 function authorize(
   request: IncomingMessage,
   response: ServerResponse,
-  access: AccessControl,
+  access: AccessControl | undefined,
   call: AbortController,
 ): void {
   try {

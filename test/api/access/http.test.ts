@@ -119,6 +119,39 @@ test('a stale token does not override a valid certificate, and the higher of two
   ]);
 });
 
+test.each([
+  ['no access control', undefined],
+  ['a token', 'admin secret'],
+])('an HTTP caller can lower its scope on a server with %s', async (_, tokens) => {
+  const callWithScope = await startScopedCaller(tokens);
+  expect((await callWithScope('write', 'GetNode')).text).toContain('"scope":"write"');
+  expect((await callWithScope('write', 'Shutdown')).text).toContain('Shutdown requires the admin scope');
+  expect((await callWithScope('read', 'SendMessage')).status).toBe(403);
+  expect(await callWithScope('Read', 'GetNode')).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('invalid peerster-scope'),
+  });
+});
+
+test('an HTTP caller cannot raise its scope', async () => {
+  const callWithScope = await startScopedCaller('read secret');
+  expect((await callWithScope('admin', 'GetNode')).text).toContain('"scope":"read"');
+  expect((await callWithScope('admin', 'SendMessage')).status).toBe(403);
+});
+
+/** Starts a server, and returns a function that calls a method with the token `secret` and a requested scope. */
+async function startScopedCaller(tokens: string | undefined) {
+  const { server } = await startTestServer(new FakeControl(), { tokenFile: tokens && makeTokenFile(tokens) });
+  const web = await serveWeb(server, { page: 'none', port: server.port });
+  onTestFinished(() => web.close());
+  return (scope: string, method: string) =>
+    sendRequest(`${web.url}/peerster.v1.NodeService/${method}`, {
+      method: 'POST',
+      headers: { authorization: 'Bearer secret', 'content-type': 'application/json', 'peerster-scope': scope },
+      body: '{}',
+    });
+}
+
 test('open HTTP calls fail with UNAUTHENTICATED when their token is revoked', { tags: ['slow'] }, async () => {
   const tokenFile = makeTokenFile('of-alice\nof-bob');
   const control = new FakeControl();
