@@ -1,18 +1,20 @@
 // Tests the encoding of replay links and the restrictions on running a replay from an untrusted link.
 
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { Code } from '@connectrpc/connect';
-import { createGrpcTransport } from '@connectrpc/connect-node';
-import { describe, expect, test } from 'vitest';
+import { Code, type Interceptor } from '@connectrpc/connect';
+import { createConnectTransport } from '@connectrpc/connect-node';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import {
   type CreateNetworkRequestSchema,
   NetworkEngine,
+  ProgramInterface,
   ReplaySchema,
 } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
+import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { Api } from '../../src/web/api/api.js';
 import { decodeReplay, encodeReplay, runReplay } from '../../src/web/network/replay.js';
-import { startTestServer } from '../testbed/server/test-server.js';
+import { makeTokenFile } from '../api/access/secure-server.js';
 
 const bytes = Uint8Array.from({ length: 3_000 }, (_, at) => (at * at) % 251);
 
@@ -40,37 +42,95 @@ describe('encodeReplay and decodeReplay', () => {
 });
 
 const PAIR = { case: 'topology' as const, value: { name: 'line', nodes: 2 } };
-const PROGRAM = { node: '/bin/false {ui} {gossip} {name} {peers}' };
+const PROGRAM = { node: '/bin/false', programInterface: ProgramInterface.STDIO };
+const FILES = { './s.mjs': Buffer.from('export default () => ({ onRumor() {} });') };
 
-/** Runs a replay on a server that allows external programs. */
-async function startReplay(
-  network: MessageInitShape<typeof CreateNetworkRequestSchema>,
+type NetworkRequest = MessageInitShape<typeof CreateNetworkRequestSchema>;
+
+function withFile(keys: string): NetworkRequest {
+  return { shape: { case: 'networkFile', value: `nodes: 2\ntopology: line\n${keys}` }, files: FILES };
+}
+
+/** Starts a server, and connects to it over HTTP with full access. */
+async function connect(token?: string, allowsCode = true): Promise<Api> {
+  const server = await serveNetworks({
+    host: '127.0.0.1',
+    port: 0,
+    insecure: false,
+    page: 'none',
+    tokenFile: token && makeTokenFile(token),
+    programs: { allowsPrograms: allowsCode, allowsStrategies: allowsCode },
+  });
+  onTestFinished(() => server.close());
+  const sendToken: Interceptor = (next) => (request) => {
+    if (token !== undefined) request.header.set('authorization', `Bearer ${token}`);
+    return next(request);
+  };
+  const baseUrl = `http://${server.address}`;
+  return new Api(createConnectTransport({ baseUrl, httpVersion: '1.1', interceptors: [sendToken] }), undefined);
+}
+
+function replay(
+  api: Api,
+  fields: Omit<MessageInitShape<typeof ReplaySchema>, '$typeName'>,
   stop = new AbortController(),
   onProgress = () => {},
 ) {
-  const { address } = await startTestServer({ programs: { allowsPrograms: true } });
-  const api = new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined);
-  const replay = create(ReplaySchema, { network, endTime: toDuration(1_000) });
-  return { api, finished: runReplay(api, replay, stop.signal, onProgress) };
+  return runReplay(api, create(ReplaySchema, { ...fields, endTime: toDuration(1_000) }), stop.signal, onProgress);
 }
 
-describe('runReplay', () => {
-  test.each<[string, MessageInitShape<typeof CreateNetworkRequestSchema>]>([
-    ['for all nodes', { shape: PAIR, program: PROGRAM }],
-    ['for a node', { shape: PAIR, nodes: [{ name: 'n1', program: PROGRAM }] }],
-    [
-      'in a file',
-      { shape: { case: 'networkFile', value: `nodes: 2\ntopology: line\nprograms: {node: "${PROGRAM.node}"}` } },
-    ],
-  ])('runReplay refuses to start a program configured %s, even if the server allows programs', async (_, network) => {
-    const { api, finished } = await startReplay({ ...network, engine: NetworkEngine.PROCESSES });
-    await expect(finished).rejects.toThrow('external programs run as processes');
+describe.each([
+  ['without access control', undefined, true],
+  ['with an admin token', 'secret', true],
+  ['that allows no code', undefined, false],
+])('runReplay on a server %s', (_, token, allowsCode) => {
+  test.each<[string, NetworkRequest]>([
+    ['a program for all nodes', { shape: PAIR, program: PROGRAM }],
+    ['a program for one node', { shape: PAIR, nodes: [{ name: 'n1', program: PROGRAM }] }],
+    ['a program for an unlinked node', { shape: PAIR, nodes: [{ name: 'extra', program: PROGRAM }] }],
+    ['a program in a file', withFile('programs: {node: /bin/false, interface: stdio}')],
+    ['an uploaded strategy', { shape: PAIR, strategy: './s.mjs', files: FILES }],
+    ["a strategy on the server's disk", { shape: PAIR, strategy: '/s.mjs' }],
+    ['a strategy in a file', withFile('strategy: ./s.mjs')],
+    ["a strategy in a file's overrides", withFile('overrides: [{nodes: n1, strategy: ./s.mjs}]')],
+    ["a strategy in a file's timeline", withFile('timeline: [{at: 0 s, add: {name: n3, strategy: ./s.mjs}}]')],
+    ['attached nodes', { shape: PAIR, attached: [{ name: 'n1' }] }],
+  ])('refuses a link with %s', async (_, network) => {
+    const api = await connect(token, allowsCode);
+    await expect(replay(api, { network })).rejects.toThrow('a replay link is not allowed to');
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
+  });
+});
+
+describe('runReplay', () => {
+  test.each([
+    ['program', { program: PROGRAM }, 'cannot have its own program'],
+    ['custom strategy', { strategy: '/s.mjs' }, 'cannot run custom strategy'],
+  ])('runReplay refuses an action that adds a node with a %s', async (_, node, message) => {
+    const actions = [{ action: { case: 'add' as const, value: { name: 'n3', ...node } } }];
+    await expect(replay(await connect(), { network: { shape: PAIR }, actions })).rejects.toThrow(message);
+  });
+
+  test.each([
+    ['read', 'nodes: 2\ntopology: {file: /etc/hosts}', 'the request does not include this file'],
+    ['write', 'nodes: 2\ntopology: line\npcap: /captures', 'does not write packet captures'],
+  ])('runReplay cannot %s a file on the server', async (_, value, message) => {
+    await expect(replay(await connect(), { network: { shape: { case: 'networkFile', value } } })).rejects.toThrow(
+      message,
+    );
+  });
+
+  test('runReplay leaves an unlisted network with the same name unchanged', async () => {
+    const api = await connect();
+    const network = { name: 'mine', shape: PAIR, engine: NetworkEngine.EMULATED, temporary: true, openExisting: true };
+    await api.networks.createNetwork(network);
+    expect((await replay(api, { network })).network).not.toBe('mine');
   });
 
   test('runReplay deletes its network if it is canceled', async () => {
     const stop = new AbortController();
-    const { api, finished } = await startReplay({ shape: PAIR }, stop, () => stop.abort());
+    const api = await connect();
+    const finished = replay(api, { network: { shape: PAIR } }, stop, () => stop.abort());
     await expect(finished).rejects.toMatchObject({ code: Code.Canceled });
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
@@ -78,7 +138,8 @@ describe('runReplay', () => {
   test('runReplay uses the emulated engine even if the replay requests another engine', {
     tags: ['slow'],
   }, async () => {
-    const { api, finished } = await startReplay({ shape: PAIR, engine: NetworkEngine.LOCAL });
+    const api = await connect();
+    const finished = replay(api, { network: { shape: PAIR, engine: NetworkEngine.LOCAL } });
     const { network } = await api.networks.getNetwork({ network: (await finished).network });
     expect(network?.engine).toBe(NetworkEngine.EMULATED);
   });

@@ -238,10 +238,8 @@ export function readStrategy(text: string, policy: ProgramPolicy = DEFAULT_PROGR
  */
 export function checkStrategyAllowed(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
   if (isStrategyName(name)) return name;
-  if (allowsStrategies) {
-    checkCaller?.('running a custom strategy');
-    return name;
-  }
+  checkCaller?.('running a custom strategy');
+  if (allowsStrategies) return name;
   throw new PeersterError(
     'UNSUPPORTED',
     `cannot run custom strategy ${name}: custom strategies must apply to the whole network and require a server started with --allow-strategies. Alternatively, run a network file with "peerster network run"`,

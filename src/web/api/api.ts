@@ -36,6 +36,11 @@ export class Api {
     return this.hasSockets ? 'playground.html#strategy' : '#strategy';
   }
 
+  /** Returns a NetworkService client without the admin scope. The server does not run code that this client sends. */
+  unprivilegedNetworks(): Client<typeof NetworkService> {
+    return createClient(NetworkService, withHeaders(this.transport, { 'peerster-scope': 'write' }));
+  }
+
   /** Returns a client for a node of a network, or for the standalone node if `name` is undefined. */
   node(name: NodeRef | undefined): Client<typeof NodeService> {
     return createClient(NodeService, name === undefined ? this.transport : withNode(this.transport, name));
@@ -82,17 +87,24 @@ export interface FileTransfer {
 
 /** Wraps a transport so that every call carries the headers that route it to the given node. */
 function withNode(transport: Transport, { network, node }: NodeRef): Transport {
-  const addNodeHeaders = (headers: ConstructorParameters<typeof Headers>[0]): Headers => {
+  // Header values must be ASCII.
+  return withHeaders(transport, {
+    'peerster-network': encodeURIComponent(network),
+    'peerster-node': encodeURIComponent(node),
+  });
+}
+
+function withHeaders(transport: Transport, added: Readonly<Record<string, string>>): Transport {
+  const addHeaders = (headers: ConstructorParameters<typeof Headers>[0]): Headers => {
     const all = new Headers(headers);
-    all.set('peerster-network', encodeURIComponent(network)); // Header values must be ASCII.
-    all.set('peerster-node', encodeURIComponent(node));
+    for (const [name, value] of Object.entries(added)) all.set(name, value);
     return all;
   };
   return {
     unary: (method, signal, timeout, headers, ...rest) =>
-      transport.unary(method, signal, timeout, addNodeHeaders(headers), ...rest),
+      transport.unary(method, signal, timeout, addHeaders(headers), ...rest),
     stream: (method, signal, timeout, headers, ...rest) =>
-      transport.stream(method, signal, timeout, addNodeHeaders(headers), ...rest),
+      transport.stream(method, signal, timeout, addHeaders(headers), ...rest),
   };
 }
 

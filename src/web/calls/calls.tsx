@@ -26,7 +26,7 @@ interface ApiCall {
    * The target `network` and `node`, decoded from the metadata. Empty for NetworkService calls and standalone nodes.
    */
   readonly names: readonly (readonly [option: string, name: string])[];
-  /** The `peerster-*` request headers, exactly as sent. */
+  /** The request headers that select the network and the node, exactly as sent. */
   readonly metadata: readonly (readonly [header: string, value: string])[];
 }
 
@@ -159,7 +159,7 @@ export function recordCalls(port: string): Interceptor {
     if (request.stream || /^(Get|List|Explain|Await)/.test(request.method.name)) return response;
     const { method, message, header } = request;
     const json = JSON.stringify(toJson(method.input, message)).replaceAll("'", '\\u0027').replaceAll('`', '\\u0060');
-    const metadata = [...header].filter(([name]) => name.startsWith('peerster-'));
+    const metadata = [...header].filter(([name]) => /^peerster-(network|node)$/.test(name));
     const names = metadata.map(([name, value]) => [name.slice(9), decodeURIComponent(value)] as const);
     const [path, address] = [`${method.parent.typeName}/${method.name}`, `${location.hostname}:${port}`];
     const calls = [{ number, method, path, json, address, names, metadata }, ...recentCalls.value];

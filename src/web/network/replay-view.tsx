@@ -114,7 +114,7 @@ export function ShareRun({ session: { api, name: network } }: { readonly session
       <h3>Share this run</h3>
       <p class="quiet">
         Create a link that replays this run up to the current time in any Peerster web UI. All the data is stored in the
-        URL fragment.
+        URL fragment. A link cannot replay external programs or custom strategies.
       </p>
       <CommandButton onCommand={createLink}>
         <Link />

@@ -2,8 +2,8 @@
 // reproduce a run because emulation is deterministic. A link carries the whole replay in its URL fragment, so sharing a
 // run needs no server-side storage.
 
+import { Code, ConnectError } from '@connectrpc/connect';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
-import { readAll } from '../../../clients/typescript/src/values.js';
 import { NetworkEngine, type Replay } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api } from '../api/api.js';
 
@@ -23,31 +23,52 @@ export interface ReplayResult {
 /**
  * Creates the network of a replay and runs it at maximum speed. Deletes the network if the run fails or is canceled.
  *
- * The emulated engine is always used, regardless of the request. Any website can link to a replay, so a replay must not
- * be able to start external programs on the server.
+ * Any website can link to a replay, so the replay is untrusted. It always uses the emulated engine and a new network.
+ * Its calls have at most the write scope, with which the server refuses programs, custom strategies and attached nodes.
  *
  * @param onProgress Called with the completed fraction, from 0 to 1.
  */
 export async function runReplay(
-  { networks }: Api,
+  api: Api,
   replay: Replay,
   signal: AbortSignal,
   onProgress: (fraction: number) => void,
 ): Promise<ReplayResult> {
-  const taken = new Set((await readAll((page) => networks.listNetworks(page), 'networks')).map(({ name }) => name));
-  const request = replay.network ?? {};
-  const wanted = replay.network?.name ?? '';
-  const { network } = await networks.createNetwork(
-    { ...request, name: taken.has(wanted) ? '' : wanted, digest: replay.digest !== '', engine: NetworkEngine.EMULATED },
-    { signal },
-  );
-  const name = network?.name ?? '';
+  const networks = api.unprivilegedNetworks();
+  const name = await createNetwork(networks, replay, replay.network?.name ?? '', signal);
   try {
     return await runToEnd(networks, name, replay, signal, onProgress);
   } catch (error) {
     // The caller cannot delete the network because it never receives the name, so clean up here.
     await networks.deleteNetwork({ network: name });
     throw error;
+  }
+}
+
+/** Creates the network of a replay and returns its name. The server chooses the name if `name` is empty or taken. */
+async function createNetwork(
+  networks: Api['networks'],
+  replay: Replay,
+  name: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const request = replay.network ?? {};
+  try {
+    const { network } = await networks.createNetwork(
+      { ...request, name, openExisting: false, digest: replay.digest !== '', engine: NetworkEngine.EMULATED },
+      { signal },
+    );
+    return network?.name ?? '';
+  } catch (cause) {
+    const { code, rawMessage } = ConnectError.from(cause);
+    if (code === Code.AlreadyExists && name !== '') return createNetwork(networks, replay, '', signal);
+    // The server's message would suggest that an admin token helps.
+    const action = /^(.+) requires the admin scope/.exec(rawMessage)?.[1];
+    if (code !== Code.PermissionDenied || action === undefined) throw cause;
+    throw new Error(
+      `this run requires ${action}, which a replay link is not allowed to do. If you trust its author, ask for the network file and run it with "peerster network run"`,
+      { cause },
+    );
   }
 }
 

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
+import { encodeReplay } from '../../../src/web/network/replay.js';
 import { ROOT } from '../../architecture/sources.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
@@ -52,6 +53,31 @@ test('a user can run a custom strategy in three steps from the start page, and a
   expect(await resultsOf(reader).textContent()).toContain('No results yet');
   await page.getByRole('button', { name: 'Try the next goal' }).click();
   await page.getByRole('heading', { name: 'Goal not reached' }).waitFor();
+});
+
+test('the syntax check of a linked strategy runs none of its code', async ({ server, page }) => {
+  const lines: string[] = [];
+  page.on('console', (line) => void lines.push(line.text()));
+  // Function declarations are hoisted above the statement that stops the check's worker.
+  const hoisted = ['onerror', 'onmessage', 'String', 'Error'].map(
+    (name) => `function ${name}() { console.log('ran'); }`,
+  );
+  const source = `console.log('ran'); ${hoisted.join(' ')}`;
+  // Log each script when its check has finished.
+  await page.addInitScript(() => {
+    const createObjectURL = URL.createObjectURL.bind(URL);
+    const blobs = new Map<string, Blob>();
+    URL.createObjectURL = (blob) => {
+      const url = createObjectURL(blob);
+      blobs.set(url, blob as Blob);
+      return url;
+    };
+    URL.revokeObjectURL = (url) => void blobs.get(url)?.text().then(console.log);
+    Worker.prototype.terminate = () => {}; // Termination could discard the worker's output.
+  });
+  await page.goto(`${server.url}playground.html${await encodeReplay(Buffer.from(`0${source}`), '#strategy=')}`);
+  await expect.poll(() => lines.join()).toContain(source);
+  expect(lines).not.toContain('ran');
 });
 
 test('the strategy editor shows the line of a syntax or runtime error and stops an infinite loop', async ({

@@ -95,9 +95,10 @@ export function readProgram(
  * Throws UNSUPPORTED if the server does not allow external programs, and MISSING_SCOPE if the caller may not run them.
  */
 export function checkProgramsAllowed({ allowsPrograms, advice, checkCaller }: ProgramPolicy): void {
+  // Check the scope first, so that the error does not recommend a flag that would not help this caller.
+  checkCaller?.('starting a program');
   const hint = advice ?? 'start it with --allow-programs to let clients run arbitrary commands';
   if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server does not allow external programs; ${hint}`);
-  checkCaller?.('starting a program');
 }
 
 /** Throws INVALID_SETTING for a relative path, because clients do not know the server's working directory. */
