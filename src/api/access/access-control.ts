@@ -10,7 +10,6 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { decodePercentEncoding } from '../call-context.js';
 import { getSubjectField } from './certificate-subject.js';
 import { getRequiredScope } from './method-scopes.js';
 import {
@@ -131,7 +130,7 @@ export class AccessControl {
 
   /**
    * Returns the highest scope among the caller's valid credentials. An invalid credential does not override a valid
-   * one, because a browser may send a stale token cookie along with its certificate. A token that is sent in plaintext
+   * one, because a browser may send a stale token along with its certificate. A token that is sent in plaintext
    * to a TLS port is treated as compromised and ignored.
    */
   private authenticate({ connection, socket, authorization }: Credentials): AccessScope {
@@ -229,35 +228,6 @@ function methodName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/**
- * Handles the web UI's login link, `/?token=TOKEN`, by storing the token in a cookie and redirecting to the page. The
- * cookie is HttpOnly, so scripts cannot read the token.
- *
- * @returns False if the URL has no token, in which case no response is sent.
- */
-export function handleTokenLogin({ url = '', socket }: IncomingMessage, response: ServerResponse): boolean {
-  const token = new URLSearchParams(url.split('?', 2)[1]).get('token');
-  if (token === null) return false;
-  const cookie = `${cookieName(socket)}=${encodeURIComponent(token)}; Path=/; HttpOnly; SameSite=Strict${isEncrypted(socket) ? '; Secure' : ''}`;
-  response.writeHead(303, { location: './', 'set-cookie': cookie, 'referrer-policy': 'no-referrer' }).end();
-  return true;
-}
-
 function readCredentials({ socket, headers }: IncomingMessage): Credentials {
-  return {
-    connection: socket,
-    socket,
-    authorization: headers.authorization ?? readCookie(headers.cookie ?? '', socket),
-  };
-}
-
-function readCookie(cookies: string, socket: Socket): string | undefined {
-  const prefix = `${cookieName(socket)}=`;
-  const cookie = cookies.split(/; */).find((each) => each.startsWith(prefix));
-  return cookie === undefined ? undefined : decodePercentEncoding(cookie.slice(prefix.length));
-}
-
-/** Returns the name of the token cookie. The name includes the port because all ports of a host share cookies. */
-function cookieName({ localPort }: Socket): string {
-  return `peerster-token-${localPort}`;
+  return { connection: socket, socket, authorization: headers.authorization };
 }

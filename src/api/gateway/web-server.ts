@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
-import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
+import { type AccessControl, isEncrypted } from '../access/access-control.js';
 import { isPublic } from '../access/method-scopes.js';
 import type { RpcMethod } from '../rpc-method.js';
 import { openPort } from '../server/bind.js';
@@ -126,7 +126,7 @@ function createWebHandler(
       const isRefused = access?.hasCredentials(request) === false && !isPublic(pathOf(request));
       if (isRefused || memory.admitHttp(request, response)) handleApi(request, response);
     } else if (usesTls && !isEncrypted(request.socket)) redirectToTls(request, response);
-    else if (access === undefined || !handleTokenLogin(request, response)) handlePage(request, response);
+    else handlePage(request, response);
   };
 }
 

@@ -81,8 +81,8 @@ export interface FileTransfer {
     onProgress: (fraction: number) => void,
     signal?: AbortSignal,
   ): Promise<void>;
-  /** Returns a URL from which the browser can download a node's file. */
-  downloadUrl(metahash: string, name: string, at: NodeRef | undefined): string;
+  /** Saves a node's file to the user's computer. Rejects if the file cannot be read. */
+  save(metahash: string, name: string, at: NodeRef | undefined): Promise<void>;
 }
 
 /** Wraps a transport so that every call carries the headers that route it to the given node. */
@@ -122,6 +122,8 @@ export type ConnectionState =
 /** Returns a user-facing message for an error. Uses the server's own message if the server responded. */
 export function describeError(error: unknown): string {
   const { rawMessage, code } = ConnectError.from(error);
+  if (code === Code.Unauthenticated && rawMessage.includes('bearer token'))
+    return `${rawMessage.split(';', 1)[0]}. To log in, open ${location.origin}${location.pathname}?token=TOKEN with a valid token`;
   return isConnectionError(error) && code !== Code.Unavailable ? noResponseError().rawMessage : rawMessage;
 }
 

@@ -198,12 +198,13 @@ function FileActions({
   readonly row: FileRow;
 }) {
   const { name, metahash, download } = row;
+  const { files } = api;
   if (isComplete(row))
     return (
-      api.files && (
-        <a class="button small" href={api.files.downloadUrl(metahash, name, node)} download={name}>
+      files && (
+        <CommandButton class="small" onCommand={() => files.save(metahash, name, node)}>
           <Download /> Save
-        </a>
+        </CommandButton>
       )
     );
   if (!canWrite) return null;

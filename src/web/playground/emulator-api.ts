@@ -3,7 +3,8 @@
 
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import type { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
-import { Api, describeError, type FileTransfer, type NodeRef } from '../api/api.js';
+import { Api, type FileTransfer, type NodeRef } from '../api/api.js';
+import { saveAs } from '../ui/browser.js';
 import { WorkerTransport } from './worker-transport.js';
 
 /** Source code of the emulator worker, injected by scripts/build/playground.mjs. */
@@ -37,33 +38,12 @@ type FindNode = (name: NodeRef | undefined) => Client<typeof NodeService>;
 /** Maximum payload of one ShareFile request, in bytes. */
 const UPLOAD_CHUNK_BYTES = 262_144;
 
-/**
- * Prefix of download links for the files of emulated nodes. A click handler intercepts these links and reads the file
- * through the API.
- */
-const FILE_LINK_PREFIX = '#/files?';
-
 /** Creates a `FileTransfer` that uploads to and downloads from emulated nodes by using only RPCs. */
 function createEmulatorFiles(findNode: FindNode): FileTransfer {
-  document.addEventListener('click', (event) => {
-    const link = event.target instanceof Element ? event.target.closest('a') : null;
-    if (link?.hash.startsWith(FILE_LINK_PREFIX) !== true) return;
-    event.preventDefault();
-    const {
-      network = '',
-      node = '',
-      metahash = '',
-      name = '',
-    } = Object.fromEntries(new URLSearchParams(link.hash.slice(FILE_LINK_PREFIX.length)));
-    save(findNode({ network, node }), metahash, name).catch((error: unknown) =>
-      alert(`${name}: ${describeError(error)}`),
-    );
-  });
   return {
     upload: async (file, to, onProgress, signal) =>
       void (await findNode(to).shareFile(toRequests(file, onProgress), signal && { signal })),
-    downloadUrl: (metahash, name, at) =>
-      `${FILE_LINK_PREFIX}${new URLSearchParams({ ...at, metahash, name }).toString()}`,
+    save: (metahash, name, at) => save(findNode(at), metahash, name),
   };
 }
 
@@ -83,8 +63,5 @@ async function* toRequests(file: File, onProgress: (fraction: number) => void) {
 async function save(node: Client<typeof NodeService>, metahash: string, name: string): Promise<void> {
   const chunks: BlobPart[] = [];
   for await (const { data } of node.readFile({ metahash })) chunks.push(data as Uint8Array<ArrayBuffer>);
-  const url = URL.createObjectURL(new Blob(chunks));
-  const link = Object.assign(document.createElement('a'), { href: url, download: name });
-  link.click();
-  URL.revokeObjectURL(url);
+  saveAs(name, new Blob(chunks));
 }

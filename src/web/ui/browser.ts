@@ -1,5 +1,5 @@
-// Browser utilities: a limit on streaming connections across tabs, values persisted in local storage, and throttled
-// change notifications.
+// Browser utilities: a limit on streaming connections across tabs, values persisted in local storage, saving files,
+// and throttled change notifications.
 
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 
@@ -73,6 +73,13 @@ export function writeStored(key: string, value: unknown): void {
   } catch {
     // Persistence is optional, so storage errors are ignored.
   }
+}
+
+/** Makes the browser save a blob, or the content at a URL, as a file. */
+export function saveAs(name: string, source: Blob | string): void {
+  const href = source instanceof Blob ? URL.createObjectURL(source) : source;
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  if (source instanceof Blob) URL.revokeObjectURL(href);
 }
 
 /** Minimum interval between change notifications, in milliseconds. Twenty updates per second appear continuous. */

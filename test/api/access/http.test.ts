@@ -1,4 +1,4 @@
-// Tests authentication of HTTP requests with login links, cookies, tokens and certificates.
+// Tests the authentication of HTTP requests with tokens and certificates, and their scopes.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -84,17 +84,14 @@ test.each([
   expect((await connectWith(server.address, directory).getNode({})).node?.name).toBe('ann');
 });
 
-test('a login link stores its token in a cookie that authenticates later same-origin requests', async () => {
+test('a login link sets no cookie, and a token authenticates only same-origin requests', async () => {
   const { web, directory } = await startSecureWeb();
   const opened = await requestHttps(`${web.url}/?token=secret`, directory, { anonymous: true });
-  expect([opened.status, opened.headers.location]).toEqual([303, './']);
-  const [cookie = ''] = opened.headers['set-cookie'] ?? [];
-  expect(cookie).toMatch(/; HttpOnly; SameSite=Strict; Secure$/);
-  const headers = { cookie: cookie.split(';', 1)[0] as string };
-  expect((await requestHttps(web.url, directory, { anonymous: true, headers })).text).toBe('<p>the page');
+  expect([opened.text, opened.headers['set-cookie']]).toEqual(['<p>the page', undefined]);
+  const headers = { authorization: 'Bearer secret' };
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
   expect((await requestHttps(method, directory, { anonymous: true, headers, body: {} })).status).toBe(200);
-  const broken = { cookie: `${headers.cookie}%` };
+  const broken = { authorization: 'Bearer secret%' };
   expect((await requestHttps(method, directory, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
   expect(
     (
@@ -111,9 +108,8 @@ test('a stale token does not override a valid certificate, and the higher of two
   const { web, directory } = await startSecureWeb();
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
   const reader = await makeClientDirectory(directory, 'read');
-  const cookie = (token: string) => ({ cookie: `peerster-token-${new URL(web.url).port}=${token}` });
   const send = async (client: string, token: string) =>
-    (await requestHttps(method, client, { headers: cookie(token), body: { text: 'x' } })).status;
+    (await requestHttps(method, client, { headers: { authorization: `Bearer ${token}` }, body: { text: 'x' } })).status;
   expect([await send(directory, 'old'), await send(reader, 'old'), await send(reader, 'secret')]).toEqual([
     200, 403, 200,
   ]);

@@ -11,9 +11,9 @@ export class NetworkServer {
     return `http://${this.address}/`;
   }
 
-  async start(): Promise<void> {
+  async start(...flags: string[]): Promise<void> {
     const port = this.address.split(':').at(-1);
-    const program = this.programs.start(['network', 'serve', `--port=${port}`, '--ready']);
+    const program = this.programs.start(['network', 'serve', `--port=${port}`, '--ready', ...flags]);
     await program.until(({ lines }) => lines.length > 0);
     this.address = (JSON.parse(program.lines[0] as string) as { address: string }).address;
   }

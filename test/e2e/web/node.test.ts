@@ -124,7 +124,7 @@ test('a user can share a file on one node, then search for, download and save it
   await page.getByRole('tab', { name: 'Files' }).click();
   await page.getByLabel('Choose files to share').setInputFiles([empty, poem]);
   await page.getByText('Upload failed: cannot share empty.txt: the file is empty').waitFor();
-  const save = page.getByRole('link', { name: 'Save' });
+  const save = page.getByRole('button', { name: 'Save' });
   await save.waitFor();
 
   await openNode(page, server.url, 'n2');

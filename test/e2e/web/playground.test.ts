@@ -42,14 +42,12 @@ test('the playground runs from a file:// URL, delivers messages and transfers fi
       () => {},
       new AbortController().signal,
     );
-    const shared = (await peerster.node(at).listFiles({})).files[0];
-    const link = Object.assign(document.createElement('a'), {
-      href: files?.downloadUrl(shared?.metahash ?? '', 'poem.txt', at),
-      textContent: 'the poem',
-    });
-    document.body.prepend(link);
   });
-  const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('the poem').click()]);
+  await page.goto(`${PLAYGROUND}#/pair/n1/files`);
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Save' }).click(),
+  ]);
   expect([download.suggestedFilename(), readFileSync(await download.path(), 'utf8')]).toEqual([
     'poem.txt',
     'Hope is the thing with feathers',
