@@ -1,5 +1,6 @@
 # Builds, tests and publishes a release when a tag such as v1.2.0 is pushed. The publishing jobs run only after all tests
 # have passed, and run no code from the project's dependencies. See docs/development/release.md for the setup.
+# No job restores a cache, because any job on the default branch could have written to that cache.
 # cspell:ignore pypa
 name: Release
 
@@ -45,6 +46,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           node-version: 26
+          cache: false
       - name: Run all checks and tests
         run: .ci/run
       - name: Build the packages and test that they install
@@ -83,6 +85,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24 # Trusted publishing requires npm 11.5.1 or later.
+          package-manager-cache: false
       - uses: actions/download-artifact@v7
         with:
           name: release

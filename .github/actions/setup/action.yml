@@ -5,6 +5,9 @@ inputs:
   node-version:
     description: Major version of Node.js.
     required: true
+  cache:
+    description: Whether to restore and save the npm and Go caches.
+    default: "true"
 
 runs:
   using: composite
@@ -12,10 +15,12 @@ runs:
     - uses: actions/setup-node@v5
       with:
         node-version: ${{ inputs.node-version }}
-        cache: npm
+        cache: ${{ inputs.cache == 'true' && 'npm' || '' }}
+        package-manager-cache: false
     - uses: actions/setup-go@v6
       with:
         go-version: stable
+        cache: ${{ inputs.cache }}
         cache-dependency-path: "**/go.sum"
     - name: Install system packages
       shell: bash
