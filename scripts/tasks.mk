@@ -32,6 +32,13 @@ verify-oldest-languages: venv
 	$(call reject-args)
 	@$(TEST_ENV) sh scripts/verify/oldest-languages.sh
 
+## Checks the npm, Python and Go dependencies for published security advisories.
+## Duration: minutes
+## Requires: Go, Python and access to the advisory databases
+verify-audit: venv
+	$(call reject-args)
+	@sh scripts/verify/audit.sh
+
 ## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js.
 ## Duration: 90 minutes
 ## Requires: the tools for `make test-all`; installs the other Node.js versions from npm
