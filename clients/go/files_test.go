@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -83,3 +85,37 @@ func TestUnknownDestinationAndSourceReturnErrors(t *testing.T) {
 type infiniteReader struct{}
 
 func (infiniteReader) Read(into []byte) (int, error) { return len(into), nil }
+
+func TestNamedDirectoryRequiresToken(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	network := must(peerster.StartNetwork(ctx, peerster.WithDirectory(t.TempDir())))(t)
+	defer network.Close()
+	for _, address := range []string{
+		network.Address(),
+		peerstertest.StartNode(t, "alice", "--shared="+t.TempDir()).Address(),
+		peerstertest.StartNode(t, "bob", "-downloads", t.TempDir()).Address(),
+	} {
+		anonymous := must(peerster.Connect(address))(t)
+		_, err := anonymous.Files(ctx)
+		expectEqual(t, peerster.ReasonOf(err), peerster.ReasonUnauthenticated)
+		check(t, anonymous.Close())
+	}
+}
+
+func TestNodeKeepsFilesInTemporaryDirectory(t *testing.T) {
+	ctx, temporary := testContext(t), t.TempDir()
+	t.Setenv("TMPDIR", temporary)
+	t.Setenv("TMP", temporary) // for Windows
+	node := peerstertest.StartNode(t, "alice")
+	private := must(filepath.Glob(filepath.Join(temporary, "peerster-[0-9]*")))(t)[0]
+	check(t, os.MkdirAll(filepath.Join(private, "_SharedFiles"), 0o700))
+	check(t, os.WriteFile(filepath.Join(private, "_SharedFiles", "file"), []byte("content"), 0o600))
+	file := must(node.SharePath(ctx, "file"))(t)
+	must(must(node.Download(ctx, file.Metahash, "copy"))(t).Wait())(t)
+	must(os.Stat(filepath.Join(private, "_Downloads", "copy")))(t)
+	check(t, node.Close())
+	if _, err := os.Stat(private); err == nil {
+		t.Fatalf("%s still exists", private)
+	}
+}

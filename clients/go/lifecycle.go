@@ -98,7 +98,8 @@ func (n *Node) Output() string {
 
 // nodeProcess is the process of a node from StartNode, across restarts.
 type nodeProcess struct {
-	args []string // command line that starts the node again on the same addresses
+	args    []string // command line that starts the node again on the same addresses
+	private privateDirectory
 
 	mutex     sync.Mutex // guards the fields below and serializes restarts
 	process   *program.Process
@@ -133,4 +134,5 @@ func (p *nodeProcess) stop() {
 	defer p.mutex.Unlock()
 	p.isStopped = true
 	p.process.Stop()
+	p.private.remove()
 }

@@ -111,7 +111,8 @@ func (n *Network) Name() string { return n.name }
 func (n *Network) Address() string { return n.address }
 
 // Token returns the bearer token of a server that [StartNetwork] has started, for example for grpcurl. It is empty if
-// the server needs none. A server that allows external programs or custom strategies requires a token unless it uses TLS.
+// the server needs none. Without TLS, a server requires a token if it has a directory, external programs, custom
+// strategies or attached nodes with credentials.
 func (n *Network) Token() string { return n.token }
 
 // String returns a description such as "Network(net1 at 127.0.0.1:10100)". It makes no RPC.

@@ -44,17 +44,29 @@ func StartNetwork(ctx context.Context, options ...NetworkOption) (*Network, erro
 	if c.MayShareServer && len(flags) == 0 && c.Name == "" && c.Directory == "" && !hasServerFlagsInEnvironment() {
 		return testServers.startNetwork(ctx, c)
 	}
+	var private privateDirectory
+	if c.Directory != "" { // A token keeps other local users out of the requested directory.
+		if private, err = makePrivateDirectory(); err != nil {
+			return nil, notStarted(err)
+		}
+		flags = append([]string{private.flag("token-file", "token")}, flags...)
+	}
 	server, err := startServer(ctx, c.Directory, flags...)
 	if err != nil {
+		private.remove()
 		return nil, err
+	}
+	stop := func() {
+		server.process.Stop()
+		private.remove()
 	}
 	c.ServerOutput = server.process.Output
 	network, err := server.createNetwork(ctx, c)
 	if err != nil {
-		server.process.Stop()
+		stop()
 		return nil, err
 	}
-	network.release = server.process.Stop
+	network.release = stop
 	return network, nil
 }
 

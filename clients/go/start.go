@@ -5,6 +5,8 @@ package peerster
 import (
 	"context"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -18,8 +20,10 @@ import (
 //
 // The flags are passed to "peerster node", for example "--data=alice-data" for persistent storage, or "--join=ADDRESS",
 // "--cluster-key=FILE" and "--tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
-// a seed. The flag "--course" selects the course mode. Relative paths, including the default _SharedFiles and
-// _Downloads directories, are resolved against the working directory.
+// a seed. The flag "--course" selects the course mode. Relative paths are resolved against the working directory.
+//
+// By default, shared and downloaded files are in a temporary directory that [Node.Close] removes. With "--shared" or
+// "--downloads", the node requires a token, which the returned client sends.
 //
 // StartNode fails with reason NOT_STARTED if the program is missing, does not have version [Version], exits, or is not
 // ready within 20 seconds. The error includes the program's output.
@@ -29,19 +33,50 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 	if err := checkRealTime(); err != nil {
 		return nil, err
 	}
-	args := append([]string{"node", "--name=" + name, "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"}, flags...)
+	private, err := makePrivateDirectory()
+	if err != nil {
+		return nil, notStarted(err)
+	}
+	args := []string{
+		"node", "--name=" + name, "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready",
+		private.flag("shared", "_SharedFiles"), private.flag("downloads", "_Downloads"),
+	}
+	if lastFlagValue(flags, "shared", "downloads") != "" {
+		args = append(args, private.flag("token-file", "token"))
+	}
+	args = append(args, flags...)
 	process, ready, err := program.Start(ctx, Version, args...)
 	if err != nil {
+		private.remove()
 		return nil, notStarted(err)
 	}
 	node, err := Connect(ready["uiAddress"].(string), credentialsFor(ready))
 	if err != nil {
 		process.Stop()
+		private.remove()
 		return nil, err
 	}
 	node.name, node.gossipAddress = ready["name"].(string), ready["gossipAddress"].(string)
-	node.process = &nodeProcess{process: process, args: pinPorts(args, node.address, node.gossipAddress)}
+	node.process = &nodeProcess{process: process, private: private, args: pinPorts(args, node.address, node.gossipAddress)}
 	return node, nil
+}
+
+// privateDirectory is a temporary directory that only this user can access.
+type privateDirectory string
+
+func makePrivateDirectory() (privateDirectory, error) {
+	path, err := os.MkdirTemp("", "peerster-")
+	return privateDirectory(path), err
+}
+
+// flag returns a command-line flag whose value is the path of an entry in the directory.
+func (d privateDirectory) flag(name, entry string) string {
+	return "--" + name + "=" + filepath.Join(string(d), entry)
+}
+
+// remove deletes the directory and its contents. It has no effect on the zero value.
+func (d privateDirectory) remove() {
+	_ = os.RemoveAll(string(d))
 }
 
 // pinPorts returns args with additional flags that select the ports that the node chose at startup. If a flag is

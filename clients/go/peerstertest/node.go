@@ -40,7 +40,6 @@ const maxReportedLines = 20
 //	alice := peerstertest.StartNode(t, "alice", "--anti-entropy=10")
 func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	t.Helper()
-	flags = append([]string{"--downloads=" + t.TempDir()}, flags...)
 	node, err := peerster.StartNode(context.Background(), name, flags...)
 	if err != nil {
 		t.Fatal(err)

@@ -2554,7 +2554,8 @@ type CreateNetworkRequest struct {
 	// Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`.
 	Encrypted bool `protobuf:"varint,25,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	// Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
-	// deleted with the network. By default, all networks share the server's working directory.
+	// deleted with the network. By default, all networks share the server's working directory. A server that a client
+	// library has started without authentication always uses a new directory.
 	PrivateDirectory bool `protobuf:"varint,26,opt,name=private_directory,json=privateDirectory,proto3" json:"private_directory,omitempty"`
 	// Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
 	// ignored if `open_existing` finds a network.

@@ -19,9 +19,9 @@ ATTACHED_NODES = 10
 
 
 @pytest.fixture(scope="session")
-def alice(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+def alice() -> Iterator[Node]:
     """A node shared by tests that do not interfere with each other. Starting a node costs 0.5 s of CPU time."""
-    with Node.start("alice", flags=[f"--downloads={tmp_path_factory.mktemp('alice')}"]) as node:
+    with Node.start("alice") as node:
         yield node
 
 
@@ -63,7 +63,7 @@ def attached_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     directory = tmp_path_factory.mktemp("attached")
 
     def start(name: str) -> Node:
-        return Node.start(name, flags=["--allow-attach", f"--downloads={directory / name}"])
+        return Node.start(name, flags=["--allow-attach"])
 
     with ThreadPoolExecutor() as threads:
         nodes = list(threads.map(start, [f"n{number}" for number in range(1, ATTACHED_NODES + 1)]))

@@ -1,10 +1,11 @@
-"""Tests the token of a server that allows external programs."""
+"""Tests that started servers and nodes protect their owner from other local users."""
 
 from pathlib import Path
 
 import pytest
 
-from peerster import ExternalProgram, Network, PeersterError
+from peerster import ExternalProgram, Network, Node, PeersterError
+from peerster.testing import StartNetwork
 
 
 def test_server_that_allows_programs_requires_its_token(tmp_path: Path) -> None:
@@ -15,3 +16,32 @@ def test_server_that_allows_programs_requires_its_token(tmp_path: Path) -> None:
             Network.open(network.address)
         with Network.open(network.address, token=network.token) as other:
             assert other.name == network.name
+
+
+def test_server_with_a_directory_requires_its_token(tmp_path: Path, peerster_network: StartNetwork) -> None:
+    with Network.start(directory=tmp_path) as started:
+        for network in started, peerster_network(directory=tmp_path):
+            with pytest.raises(PeersterError, match="bearer token"):
+                Network.open(network.address)
+
+
+@pytest.mark.parametrize("flag", ["--shared", "-downloads"])
+def test_node_with_a_directory_requires_its_token(tmp_path: Path, flag: str) -> None:
+    with Node.start(flags=[flag, str(tmp_path)]) as node, Node(node.address) as anonymous:
+        with pytest.raises(PeersterError, match="bearer token"):
+            anonymous.info()
+        node.restart()
+        node.info()
+
+
+def test_node_keeps_its_files_in_a_temporary_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    Path("_SharedFiles").mkdir()
+    Path("_SharedFiles/secret").write_text("secret")
+    with Node.start() as node, Node(node.address) as anonymous:
+        with pytest.raises(PeersterError, match="no such file"):
+            anonymous.share_path("secret")
+        list(anonymous.download(anonymous.share(b"content", name="file").metahash, "conftest.py"))
+        assert list(tmp_path.glob("peerster-*/_Downloads/conftest.py"))
+    assert [path.name for path in tmp_path.iterdir()] == ["_SharedFiles"]

@@ -40,11 +40,10 @@ class Servers:
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
     root = tmp_path_factory.mktemp("servers")
     directory, tokens = root / "alice", root / "tokens"
-    downloads = f"--downloads={root}"
-    flags = [f"--token-file={tokens}", downloads]
+    flags = [f"--token-file={tokens}"]
     with (
         Node.start("alice", tls=directory, flags=flags) as alice,
-        Node.start("other", tls=root / "other", flags=[downloads]) as other,
+        Node.start("other", tls=root / "other") as other,
     ):
         with Node.start("plain", flags=flags) as plain:
             yield Servers(alice, other, plain, directory, tokens)

@@ -10,6 +10,8 @@ import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-lin
 import { formatLogLine } from '../../node/logging/log-line.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
 import { whenAborted } from '../../node/when-aborted.js';
+import type { ProgramPolicy } from '../../testbed/external/api/program-messages.js';
+import { hasCredentialPath } from '../../testbed/scenario/attached-node.js';
 import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { type Daemon, type LogFormatter, runAsDaemon } from '../daemon.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
@@ -71,20 +73,19 @@ async function serveUntilStopped(
   limits: LimitMonitor,
   log: (text: string, level: LogLevel) => void,
 ): Promise<void> {
-  const {
-    port,
-    host,
-    insecure = false,
-    tls,
-    tokenFile = needsOwnerToken(flags, io) ? reserveTokenFile() : undefined,
-    allowPrograms = false,
-    allowStrategies = false,
-    metrics,
-    attach,
-  } = flags;
+  const { port, host, insecure = false, tls, metrics, attach } = flags;
   const stop = io.stopSignal();
-  withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
   const defaultProgram = programFromFlags(flags);
+  const policy = {
+    allowsPrograms: flags.allowPrograms ?? false,
+    allowsStrategies: flags.allowStrategies ?? false,
+    defaultProgram,
+    attached: attach === undefined ? [] : readNodeList(attach),
+  };
+  // Other local users can reach a server that a client has started for itself, so it is confined or requires a token.
+  const needsProtection = Boolean(io.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) && tls === undefined;
+  const { tokenFile = needsProtection && grantsOwnerPrivileges(policy) ? reserveTokenFile() : undefined } = flags;
+  withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
   // Detect the build and start commands here only to print them. Detection runs again whenever a network is created.
   if (defaultProgram !== undefined)
     applyAndPrintRecipes([{ nodes: ['*'], program: defaultProgram }], { err: (line) => log(line.trimEnd(), 'info') });
@@ -102,12 +103,7 @@ async function serveUntilStopped(
     page: findWebUiFile(),
     origins: withUsageErrors(() => parseOrigins(flags.publicUrl ?? [])),
     metrics,
-    programs: {
-      allowsPrograms: allowPrograms,
-      allowsStrategies: allowStrategies,
-      defaultProgram,
-      attached: attach === undefined ? [] : readNodeList(attach),
-    },
+    programs: { ...policy, isConfined: needsProtection && tokenFile === undefined },
   });
   try {
     io.beforeReady?.();
@@ -118,9 +114,14 @@ async function serveUntilStopped(
   }
 }
 
-/** Returns whether a client has started this server for itself, and other users could run code through it. */
-function needsOwnerToken({ allowPrograms, allowStrategies, tls }: ServeFlags, { env }: Io): boolean {
-  return Boolean(env['PEERSTER_EXIT_ON_STDIN_CLOSE'] && (allowPrograms || allowStrategies)) && tls === undefined;
+/** Returns whether callers can run code as the server's user, or use that user's credentials. */
+function grantsOwnerPrivileges({
+  allowsPrograms,
+  allowsStrategies,
+  defaultProgram,
+  attached = [],
+}: ProgramPolicy): boolean {
+  return allowsPrograms || allowsStrategies || defaultProgram !== undefined || attached.some(hasCredentialPath);
 }
 
 /** Returns a path in a new directory that only this user can read. The server creates the file, and reports its path. */

@@ -12,6 +12,10 @@ export interface AttachedNode {
   readonly tokenFile?: string | undefined;
 }
 
+export function hasCredentialPath({ tls, tokenFile }: AttachedNode): boolean {
+  return Boolean(tls || tokenFile);
+}
+
 /** Returns copies of the nodes with `map` applied to their credential paths. */
 export function mapCredentialPaths(
   nodes: readonly AttachedNode[],

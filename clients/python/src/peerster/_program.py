@@ -10,10 +10,12 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
+import weakref
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from io import BufferedReader
 from pathlib import Path
@@ -68,6 +70,15 @@ def find_program(path_option: str | None = None) -> list[str]:
     return [os.path.abspath(found)]
 
 
+def private_node_paths(flags: Sequence[str]) -> dict[str, str]:
+    """Returns the ``private_paths`` of a node. If ``flags`` name a directory, a token keeps other users out of it."""
+    given = {flag.lstrip("-").partition("=")[0] for flag in flags if flag.startswith("-")}
+    paths = {"shared": "_SharedFiles", "downloads": "_Downloads"}
+    if given & paths.keys():
+        paths["token-file"] = "token"
+    return {flag: name for flag, name in paths.items() if flag not in given}
+
+
 def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:
     """Returns a command that starts a node again with the name and ports from its ready message."""
     # Take the bind host from the flags, because the ready message contains only the advertised gossip address.
@@ -89,8 +100,22 @@ class Process:
         ready_message: The JSON object that the program printed when it last became ready. Empty before then.
     """
 
-    def __init__(self, command: Sequence[str], directory: str | Path | None = None) -> None:
-        """Starts the program in ``directory``."""
+    def __init__(
+        self,
+        command: Sequence[str],
+        directory: str | Path | None = None,
+        private_paths: Mapping[str, str] | None = None,
+    ) -> None:
+        """Starts the program in ``directory``.
+
+        ``private_paths`` maps additional flags to names in a temporary directory, which only this user can access and
+        which ``stop`` removes.
+        """
+        self._remove_private_directory: Callable[[], object] = lambda: None
+        if private_paths:
+            private = tempfile.mkdtemp(prefix="peerster-")
+            self._remove_private_directory = weakref.finalize(self, shutil.rmtree, private, ignore_errors=True)
+            command = [*command, *(f"--{flag}={Path(private, name)}" for flag, name in private_paths.items())]
         self.ready_message: dict[str, str] = {}
         self._directory = os.path.abspath(directory or ".")
         self._env = {**os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
@@ -178,6 +203,7 @@ class Process:
         while self.is_running and deadline.remaining():
             time.sleep(_EXIT_POLL_INTERVAL_SECONDS)
         self.kill()
+        self._remove_private_directory()
 
     def kill(self) -> None:
         """Kills the program and waits for it to exit."""

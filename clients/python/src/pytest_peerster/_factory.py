@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +15,7 @@ import pytest
 from peerster import Network, Node, PeersterError, aio
 from peerster._creation import Topology, build_create_request, server_command, server_flags
 from peerster._credentials import Directory
-from peerster.sync._start import start_program
+from peerster.sync._start import start_dedicated_server
 from pytest_peerster._digests import MAX_DIGESTS, Digest
 from pytest_peerster._options import Options
 from pytest_peerster._owners import Owner, Owners
@@ -36,7 +35,7 @@ class Factory:
         self.servers = SharedServers(start_directory)
         self._options = options
         self._owners = owners
-        self._directories = owners.directories = directories
+        owners.directories = directories
 
     def start_node(self, name: str | None = None, **options: Any) -> Node:
         owner = self._owners.current()
@@ -69,9 +68,8 @@ class Factory:
             network["n1"].send("hello")
             network.await_converged()
 
-    def _node_options(self, *, flags: Sequence[str] = (), **overrides: Any) -> dict[str, Any]:
-        downloads = f"--downloads={self._directories.mktemp('peerster')}"
-        return {"program_path": self._options.program, "flags": [downloads, *flags], **overrides}
+    def _node_options(self, **overrides: Any) -> dict[str, Any]:
+        return {"program_path": self._options.program, **overrides}
 
     def _start_network(
         self,
@@ -96,7 +94,7 @@ class Factory:
         command, flags = server_command(program_path or self._options.program), server_flags(request, tls, attach)
         try:
             if flags or directory is not None or _has_server_flags_in_environment():
-                process = start_program([*command, *flags], directory)
+                process = start_dedicated_server([*command, *flags], directory)
                 network = Network._for_process(process, process.stop)._create(request)
             else:
                 network = self.servers.create_network(command, request)

@@ -51,7 +51,7 @@ interface Run {
  * ```
  */
 export class Program implements AsyncDisposable {
-  /** The directory that contains `_Downloads` and `_SharedFiles`. If it is temporary, `stop` removes it. */
+  /** The program's directory, with a node's `_Downloads` and `_SharedFiles`. If it is temporary, `stop` removes it. */
   readonly directory: string;
   /** The last 200 lines of standard output and standard error. */
   readonly output: string[] = [];

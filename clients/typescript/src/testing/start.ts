@@ -17,6 +17,9 @@ import { makeDirectory, Program, type ReadyLine } from './program.js';
 
 const RECONNECT_INTERVAL_MS = 20;
 
+/** Matches the flags that give a node's callers access to a directory. */
+const DIRECTORY_FLAG = /^--?(shared|downloads)(=|$)/;
+
 /** Options for {@link startNode}. */
 export interface StartNodeOptions {
   /** The node's name. Default: the default of `peerster node`. */
@@ -53,6 +56,7 @@ export interface StartNodeOptions {
   readonly tls?: string;
   /**
    * Additional flags of `peerster node`, for example `--anti-entropy=10`. Paths are relative to the working directory.
+   * With `--shared` or `--downloads`, the node requires a token, which the returned client sends.
    */
   readonly flags?: readonly string[];
 }
@@ -72,7 +76,7 @@ export interface StartNetworkOptions extends NetworkOptions {
 /** A node or a network together with its child process. `close` and `await using` stop the process. */
 export type Started<Client> = Client & {
   readonly program: Program;
-  /** The bearer token of a network server that allows external programs or custom strategies, for example for grpcurl. */
+  /** The bearer token of a network server that requires one (docs/guides/secure-api.md), for example for grpcurl. */
   readonly token?: string | undefined;
 };
 
@@ -97,6 +101,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     'gossip-addr': '127.0.0.1:0',
     shared: join(directory, '_SharedFiles'),
     downloads: join(directory, '_Downloads'),
+    'token-file': flags.some((flag) => DIRECTORY_FLAG.test(flag)) ? join(directory, 'token') : undefined,
     name,
     peers: peerAddresses.join(',') || undefined,
     strategy,
@@ -193,7 +198,15 @@ export async function startDedicatedNetwork(
   options: StartNetworkOptions,
   request: ReturnType<typeof toCreateRequest>,
 ): Promise<Started<Network>> {
-  const { program, address, credentials } = await startServer(toServerFlags(options), options.directory);
+  const directory = makeDirectory();
+  // The token keeps other local users out of the requested directory.
+  const tokenFlags = options.directory ? ['--token-file', join(directory, 'token')] : [];
+  const cwd = options.directory || directory;
+  const { program, address, credentials } = await startServer(
+    [...toServerFlags(options), ...tokenFlags],
+    directory,
+    cwd,
+  );
   return Object.assign(
     await Network.create(
       connectAndOwn(address, credentials, () => program.stop()),
@@ -232,8 +245,12 @@ export interface StartedServer {
 }
 
 /** Starts a network server on a free port. */
-export async function startServer(flags: readonly string[], directory = makeDirectory()): Promise<StartedServer> {
-  const program = new Program(['network', 'serve', '--port', '0', '--ready', ...flags], { directory });
+export async function startServer(
+  flags: readonly string[],
+  directory: string,
+  cwd = directory,
+): Promise<StartedServer> {
+  const program = new Program(['network', 'serve', '--port', '0', '--ready', ...flags], { directory, cwd });
   const ready = await readyOrStop(program);
   return { program, address: ready['address'] as string, credentials: await credentialsFor(ready) };
 }

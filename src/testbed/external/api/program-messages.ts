@@ -33,6 +33,8 @@ export interface ProgramPolicy {
   readonly defaultProgram?: ExternalProgram | undefined;
   /** Running nodes to attach to if a request does not list any. */
   readonly attached?: readonly AttachedNode[];
+  /** If true, every network gets a private directory, and requests must not contain credential or socket paths. */
+  readonly isConfined?: boolean;
   /** Hint for the error message when external programs are not allowed. */
   readonly advice?: string;
   /** Throws MISSING_SCOPE unless the current caller may perform `action`. */

@@ -21,7 +21,7 @@ import {
 } from '../../external/api/program-messages.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
-import type { AttachedNode } from '../../scenario/attached-node.js';
+import { type AttachedNode, hasCredentialPath } from '../../scenario/attached-node.js';
 import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
@@ -140,7 +140,7 @@ async function openHostedNetwork(
     loop: memory.loop,
     audit,
     hasPrivateNodes,
-    hasPrivateDirectory: request.privateDirectory,
+    hasPrivateDirectory: request.privateDirectory || networks.programs.isConfined,
   };
   const network = await openNetwork(scenario, options).catch((error: unknown) => {
     remove();
@@ -266,8 +266,22 @@ function* readScenario(
 /** Returns the nodes to attach to. Throws MISSING_SCOPE if a caller without the admin scope supplies addresses. */
 function readAttached({ attached }: CreateNetworkRequest, policy: ProgramPolicy): readonly AttachedNode[] {
   if (attached.length === 0) return policy.attached ?? [];
-  policy.checkCaller?.('attaching nodes');
-  return attached.map(readAttachedMessage);
+  const nodes = attached.map(readAttachedMessage);
+  checkAttachAllowed(nodes, policy);
+  return nodes;
+}
+
+/** Matches gRPC targets that contain a path or name a Unix domain socket. */
+const SOCKET_PATH = /^unix:|[/\\]/;
+
+/** Throws MISSING_SCOPE or UNSUPPORTED. The server reads a node's token file and sends the token to the node's address. */
+function checkAttachAllowed(nodes: readonly AttachedNode[], { checkCaller, isConfined }: ProgramPolicy): void {
+  checkCaller?.('attaching nodes');
+  if (isConfined && nodes.some((node) => hasCredentialPath(node) || SOCKET_PATH.test(node.api)))
+    throw new PeersterError(
+      'UNSUPPORTED',
+      "an unauthenticated caller cannot specify credential or socket paths for attached nodes; start the server with the node list (the client's attach option, or --attach)",
+    );
 }
 
 function defaultEngine(program: ExternalProgram | undefined, attached: readonly AttachedNode[]): EngineKind {
@@ -331,7 +345,7 @@ function* scenarioFromFile(
       'the server does not write packet captures; run the file with "peerster network run --pcap" instead',
     );
   for (const { program: each } of scenario.programs) checkDirectory(each);
-  if (scenario.attached.length > 0) policy.checkCaller?.('attaching nodes');
+  if (scenario.attached.length > 0) checkAttachAllowed(scenario.attached, policy);
   const seed = readSeed(request.seed) ?? scenario.seed ?? readSeed(request.defaultSeed) ?? chooseDefaultSeed();
   const engine = readEngine(request.engine) ?? (request.attached.length > 0 ? 'attached' : scenario.engine);
   checkSize(engine, scenario.nodes.length);

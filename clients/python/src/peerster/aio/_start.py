@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from peerster._program import Process
 from peerster.aio._grpc import run_blocking
 
 
-async def start_program(command: Sequence[str], directory: str | Path | None = None) -> Process:
+async def start_program(
+    command: Sequence[str], directory: str | Path | None = None, private_paths: Mapping[str, str] | None = None
+) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
-    process = Process(command, directory)
+    process = Process(command, directory, private_paths)
     await wait_until_ready(process)
     return process
+
+
+async def start_dedicated_server(command: Sequence[str], directory: str | Path | None) -> Process:
+    """Starts the server of one network. If ``directory`` is set, a token keeps other local users out of it."""
+    return await start_program(command, directory, None if directory is None else {"token-file": "token"})
 
 
 async def wait_until_ready(process: Process) -> None:

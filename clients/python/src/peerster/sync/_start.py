@@ -3,18 +3,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from peerster._program import Process
 from peerster.sync._grpc import run_blocking
 
 
-def start_program(command: Sequence[str], directory: str | Path | None = None) -> Process:
+def start_program(
+    command: Sequence[str], directory: str | Path | None = None, private_paths: Mapping[str, str] | None = None
+) -> Process:
     """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
-    process = Process(command, directory)
+    process = Process(command, directory, private_paths)
     wait_until_ready(process)
     return process
+
+
+def start_dedicated_server(command: Sequence[str], directory: str | Path | None) -> Process:
+    """Starts the server of one network. If ``directory`` is set, a token keeps other local users out of it."""
+    return start_program(command, directory, None if directory is None else {"token-file": "token"})
 
 
 def wait_until_ready(process: Process) -> None:

@@ -31,7 +31,7 @@ from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import convert
 from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
 from peerster.sync._grpc import Channel, call_if_sync, close_channel, open_channel, run_blocking
-from peerster.sync._start import start_program
+from peerster.sync._start import start_dedicated_server
 from peerster.sync.events import EventStream
 from peerster.sync.node import Node
 from peerster.sync.watch import Watch
@@ -107,7 +107,8 @@ class Network:
     def token(self) -> str:
         """The bearer token for the server, for example for grpcurl, or an empty string if the client uses none.
 
-        ``start`` creates a token if the network has an external program or a custom strategy.
+        ``start`` creates a token if the network has a directory, an external program, a custom strategy or attached
+        nodes with credentials.
         """
         return self._credentials.token
 
@@ -133,7 +134,8 @@ class Network:
             attach: File that lists running nodes for the attached engine (docs/guides/attached-nodes.md). Defaults to
                 $PEERSTER_NETWORK_SERVE_ATTACH.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
-            directory: Working directory of the server, which contains ``_SharedFiles`` and ``_Downloads``.
+            directory: Working directory of the server, which contains ``_SharedFiles`` and ``_Downloads``. By default,
+                the files are in a temporary directory that is deleted with the network.
             program_path: Path of the Peerster program. See ``Node.start``.
             **options: The options below, which ``open`` also accepts.
 
@@ -176,7 +178,10 @@ class Network:
                 network.await_converged()
         """
         request = build_create_request(topology, **options)
-        process = start_program([*server_command(program_path), *server_flags(request, tls, attach)], directory)
+        request.private_directory = directory is None
+        process = start_dedicated_server(
+            [*server_command(program_path), *server_flags(request, tls, attach)], directory
+        )
         return cls._for_process(process, process.stop)._create(request)
 
     @classmethod

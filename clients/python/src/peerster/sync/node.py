@@ -24,7 +24,7 @@ from peerster import _responses, models
 from peerster._content import Content, open_content, upload_requests
 from peerster._credentials import Directory, choose_credentials
 from peerster._deadline import Deadline
-from peerster._program import Process, find_program, pin_node_flags
+from peerster._program import Process, find_program, pin_node_flags, private_node_paths
 from peerster._requests import NodeRef, Seconds
 from peerster._responses import convert
 from peerster._resume import ResumeState, page_entries
@@ -157,7 +157,9 @@ class Node:
             tags: Tags that all members see in their member lists. Requires membership.
             data: Directory in which the node persists its log. By default, the log is only in memory.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
-            flags: Additional command-line flags, for example ``["--anti-entropy=10"]``.
+            flags: Additional command-line flags, for example ``["--anti-entropy=10"]``. Shared and downloaded files
+                are in a temporary directory by default. With ``--shared`` or ``--downloads``, the node requires a
+                token, which the returned client sends.
             program_path: Path of the Peerster program. Defaults to $PEERSTER_PROGRAM, then to the program in this
                 package or in the enclosing repository, then to ``peerster`` on the PATH.
 
@@ -185,7 +187,7 @@ class Node:
         command = [*find_program(program_path), "node", "--ui-port=0", "--gossip-addr=127.0.0.1:0", "--ready"]
         command += [f"--{flag}={value}" for flag, value in options.items() if value is not None]
         command += [f"--tag={key}={value}" for key, value in (tags or {}).items()]
-        process = start_program([*command, *flags])
+        process = start_program([*command, *flags], private_paths=private_node_paths(flags))
         return cls(process.ready_message["uiAddress"], process=process)
 
     @property

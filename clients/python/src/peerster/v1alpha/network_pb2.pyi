@@ -1440,7 +1440,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     """Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`."""
     private_directory: builtins.bool
     """Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
-    deleted with the network. By default, all networks share the server's working directory.
+    deleted with the network. By default, all networks share the server's working directory. A server that a client
+    library has started without authentication always uses a new directory.
     """
     default_seed: builtins.int
     """Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is

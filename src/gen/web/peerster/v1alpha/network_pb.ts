@@ -1275,7 +1275,8 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
 
   /**
    * Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
-   * deleted with the network. By default, all networks share the server's working directory.
+   * deleted with the network. By default, all networks share the server's working directory. A server that a client
+   * library has started without authentication always uses a new directory.
    *
    * @generated from field: bool private_directory = 26;
    */
