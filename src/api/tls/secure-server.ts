@@ -9,6 +9,11 @@ import type { CertificateDirectory } from './certificate-directory.js';
 const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** Minimum interval between checks for renewed certificates, in milliseconds. A new connection triggers the check. */
 const RELOAD_INTERVAL_MS = 10_000;
+/**
+ * OpenSSL options that make each connection present exactly one client certificate. A session ticket would skip its
+ * verification. After a renegotiation, Node.js would report a new certificate as authorized because the first one was.
+ */
+const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
 /**
  * Creates a TLS server that does not listen on a port. Emit `connection` on the server to pass it an accepted socket;
@@ -60,9 +65,8 @@ class CertificateLoader {
     this.checkedAt = performance.now();
     const { serverVersion } = this.directory;
     if (serverVersion === this.version) return;
-    // Disable session tickets, so that the client certificate is verified on every connection. The option must be
-    // repeated here because `setSecureContext` discards earlier options.
-    this.server.setSecureContext({ ...this.directory.readServer(), secureOptions: constants.SSL_OP_NO_TICKET });
+    // The options must be repeated here because `setSecureContext` discards earlier options.
+    this.server.setSecureContext({ ...this.directory.readServer(), secureOptions: SECURE_OPTIONS });
     this.version = serverVersion;
   }
 

@@ -5,7 +5,7 @@ import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2, type SecureClientSessionOptions } from 'node:http2';
 import { connect, Socket } from 'node:net';
 import { join } from 'node:path';
-import type { TLSSocket } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { createClient, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
 import { AccessControl } from '../../../src/api/access/access-control.js';
@@ -50,6 +50,16 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
     }
   },
 );
+
+test('a caller cannot renegotiate TLS, which would replace its certificate', { tags: ['slow'] }, async () => {
+  const { server } = await startSecureServer();
+  const port = Number(server.address.split(':')[1]);
+  const socket = connectTls({ host: '127.0.0.1', port, maxVersion: 'TLSv1.2', rejectUnauthorized: false });
+  await once(socket, 'data');
+  const error = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve));
+  socket.destroy();
+  expect(String(error)).toContain('no renegotiation');
+});
 
 test('a caller cannot raise its scope with the peerster-scope header', { tags: ['slow'] }, async () => {
   const { server, directory } = await startSecureServer();
