@@ -89,10 +89,11 @@ verify-engines:
 verify-determinism:
 	@node scripts/verify/determinism.mjs $(ARGS)
 
-## Sends ten million hostile datagrams to three nodes and checks their traffic, memory and CPU limits.
+## Fuzzes the API ports with 20,000 connections, and checks the limits of three nodes under ten million hostile datagrams.
 ## Duration: 1 hour
 ## ARGS: [DATAGRAMS [SEED]]
 verify-fuzz:
+	@PEERSTER_FUZZ_CONNECTIONS=20000 npx vitest run --reporter=verbose test/e2e/port-fuzz.test.ts
 	@node bench/run.mjs fuzz $(ARGS)
 
 ## Kills real nodes and simulates power failures, and checks that no acknowledged message is lost.

@@ -112,7 +112,8 @@ use-node = bin=$$(node scripts/lib/node-versions.mjs $(1)) && export PATH="$$bin
 # The tests that depend on the runtime: the API, sockets, storage and processes.
 RUNTIME_TESTS := test/api/ test/node/ test/testbed/supervisor/ test/testbed/server/access.test.ts \
 	$(patsubst %,test/clients/live/%.test.ts,first-steps start watch) \
-	$(patsubst %,test/e2e/%.test.ts,anonymous-callers closed-pipe code-cache node-client node-process output stack-traces workers)
+	$(patsubst %,test/e2e/%.test.ts,anonymous-callers closed-pipe code-cache node-client node-process output port-fuzz \
+		stack-traces workers)
 
 $(NODE_STEPS): test-node-%: dev-build
 	$(call use-node,$*) && $(VITEST) $(RUNTIME_TESTS)

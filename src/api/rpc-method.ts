@@ -107,7 +107,8 @@ function toMethod(
   };
 }
 
-function decodeRequest(type: MessageType, bytes: Uint8Array): unknown {
+/** Decodes a request. Throws INVALID_REQUEST if it is malformed. */
+export function decodeRequest<Request>(type: { decode(bytes: Uint8Array): Request }, bytes: Uint8Array): Request {
   try {
     return type.decode(bytes);
   } catch (error) {

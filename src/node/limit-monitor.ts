@@ -120,6 +120,11 @@ export class LimitMonitor {
     );
   }
 
+  /** Logs another problem that clients can cause at any rate, at most once per minute. `message` must be a constant. */
+  warn(message: string, fields: Fields): void {
+    this.throttle.logOrDefer(message, () => this.report('warn', message, fields));
+  }
+
   /** Records the limit that caused an error from `limitError`. Ignores all other errors. */
   recordError(error: unknown): void {
     if (error instanceof PeersterError && error.limitName !== undefined)

@@ -27,11 +27,11 @@ import {
   ShareFileResponse,
 } from '../../gen/peerster/v1/node.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
 import { API_REGISTRY } from '../registry.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
+import { removeDistantDeadline } from '../server/distant-deadlines.js';
 import { type CallHandler, type HttpHandler, pathOf, rejectRequest } from '../server/http-handler.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 import { parseJsonRequest } from './json.js';
@@ -188,8 +188,7 @@ async function handleConnectCall(
   handler: UniversalHandler,
   signal: AbortSignal,
 ): Promise<void> {
-  // The library would end a call at once if its timeout is too long for a timer.
-  if (Number(request.headers[TIMEOUT_HEADER]) > MAX_TIMER_DELAY_MS) delete request.headers[TIMEOUT_HEADER];
+  removeDistantDeadline(request.headers);
   const result = await handler({ ...universalRequestFromNodeRequest(request, response, undefined, undefined), signal });
   await universalResponseToNodeResponse(result, response);
 }
@@ -250,8 +249,9 @@ class DecodedMethod {
     private readonly method: RpcMethod,
   ) {}
 
+  /** Follows the descriptor, as the Connect library does. A stub for an unavailable method is always unary. */
   get isStream(): boolean {
-    return this.method.responseStream;
+    return this.descriptor.methodKind === 'server_streaming';
   }
 
   async *call(request: Message, context: CallContext): AsyncGenerator<Message, void> {

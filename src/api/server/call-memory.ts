@@ -322,7 +322,7 @@ class GrpcCall extends MeteredCall {
     if (!hasResponded) return;
     // The trailers may queue behind the unread data. gRPC clients report this reset as RESOURCE_EXHAUSTED.
     resetSoon(() => {
-      stream.on('error', () => {}).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       stream.destroy();
     });
   }

@@ -11,16 +11,15 @@
 // call never makes its connection busy. It has a short deadline, and all anonymous calls share one fixed limit.
 
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
-import type { Http2Server, Http2Session, ServerHttp2Stream } from 'node:http2';
+import type { Http2Server, ServerHttp2Stream } from 'node:http2';
 import type { Socket, Server as TcpServer } from 'node:net';
 import { limitError, type PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { isPublic } from '../access/method-scopes.js';
+import { type Connection, DispatchGuard } from './dispatch-guard.js';
 import { endCall, interceptStreams, resetSoon } from './grpc-streams.js';
 import { rejectRequest } from './http-handler.js';
-
-type Connection = Socket | Http2Session;
 
 interface ConnectionLimitOptions {
   /** Maximum number of busy connections. */
@@ -50,8 +49,9 @@ interface Call {
 /** Time within which an anonymous caller must complete its request, in milliseconds. */
 const ANONYMOUS_TIMEOUT_MS = 3_000;
 
-/** Enforces the connection limit across all gRPC and HTTP servers that it watches. */
+/** Enforces the connection limit across all gRPC and HTTP servers that it watches, and guards their dispatch. */
 export class ConnectionLimit {
+  readonly guard: DispatchGuard;
   private readonly open = new Map<Connection, Usage>();
   /** Connections without a call in progress, starting with the least recently used. */
   private readonly idle = new Set<Connection>();
@@ -61,7 +61,9 @@ export class ConnectionLimit {
   private readonly sockets = new WeakMap<Connection, Socket>();
   private anonymousCount = 0;
 
-  constructor(private readonly options: ConnectionLimitOptions) {}
+  constructor(private readonly options: ConnectionLimitOptions) {
+    this.guard = new DispatchGuard((connection) => this.evict(connection), options.limits);
+  }
 
   /**
    * Applies the limit to a gRPC server. The server's `stream` listeners must already be registered.
@@ -69,6 +71,7 @@ export class ConnectionLimit {
    * @param streamingPaths Paths of the methods that have a streaming response.
    */
   watchGrpc(listener: TcpServer, streamingPaths: ReadonlySet<string> = new Set()): void {
+    this.guard.watch(listener);
     // Node.js emits `session` from within its own `connection` listener.
     let accepted: Socket;
     listener.prependListener('connection', (socket: Socket) => (accepted = socket));
@@ -89,12 +92,13 @@ export class ConnectionLimit {
   /** Applies the limits to an anonymous gRPC call. Returns false if they have ended the call. */
   admitAnonymous(stream: ServerHttp2Stream): boolean {
     const deadline = setTimeout(() => stream.destroy(), ANONYMOUS_TIMEOUT_MS).unref();
-    stream.on('error', () => {}).once('close', () => clearTimeout(deadline));
+    stream.once('close', () => clearTimeout(deadline));
     return stream.session !== undefined && this.beginAnonymous(stream.session, stream);
   }
 
   /** Applies the limit to an HTTP server. The server's `request` listeners must already be registered. */
   watchHttp(server: Server, isAnonymous: (request: IncomingMessage) => boolean): void {
+    this.guard.watch(server);
     const accept = server.listeners('request') as RequestListener[];
     server.on('connection', (socket: Socket) => this.add(socket));
     // Node.js would respond to an unknown expectation itself, and queue any number of such responses.

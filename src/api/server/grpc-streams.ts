@@ -12,10 +12,9 @@ import {
 import { Status } from 'nice-grpc-common';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 
-/** Passes a call to the current `stream` listeners of a server only if `admit` returns true. */
+/** Passes a call to the current `stream` listeners of a server only if it is still open and `admit` returns true. */
 export function interceptStreams(
   server: Server,
   admit: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => boolean,
@@ -23,22 +22,9 @@ export function interceptStreams(
   const accept = server.listeners('stream');
   server.removeAllListeners('stream');
   server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: unknown[]) => {
-    if (admit(stream, headers)) for (const each of accept) each.call(server, stream, headers, ...rest);
-  });
-}
-
-/** Milliseconds per unit of the `grpc-timeout` header, for the units in which its eight digits can overflow a timer. */
-const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000 };
-
-/**
- * Removes deadlines that are too distant for a timer. The gRPC library truncates a timeout to 32 bits, which would end
- * the call early. The client still enforces its own deadline.
- */
-export function ignoreDistantDeadlines(server: Server): void {
-  interceptStreams(server, (_stream, headers) => {
-    const [, amount, unit = ''] = /(\d{1,8})\s*([HMS])/.exec(String(headers['grpc-timeout'])) ?? [];
-    if (Number(amount) * (TIMEOUT_UNITS_MS[unit] ?? 0) > MAX_TIMER_DELAY_MS) delete headers['grpc-timeout'];
-    return true;
+    // A reset can arrive together with the headers, and the gRPC library throws if it responds to a closed stream.
+    if (stream.closed || stream.destroyed) stream.resume();
+    else if (admit(stream, headers)) for (const each of accept) each.call(server, stream, headers, ...rest);
   });
 }
 
@@ -94,9 +80,8 @@ const RESET_DELAY_MS = 100;
  * next invocation resets the stream.
  */
 export function endCall(stream: ServerHttp2Stream, cause: PeersterError): void {
-  stream.on('error', () => {}); // The client may have disconnected, and the library may still write to the stream.
   if (stream.destroyed || stream.closed) return;
-  if (stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
+  if (stream.writableEnded) return resetSoon(() => stream.close(constants.NGHTTP2_REFUSED_STREAM));
   // An immediate reset would make some versions of Node.js discard the status. After NO_ERROR, a Node.js client
   // would wait forever for its pending writes.
   if (!stream.headersSent)

@@ -30,8 +30,9 @@ import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
 import { CallMemory, meterInflation, meterMethod } from './call-memory.js';
 import { ConnectionLimit } from './connection-limit.js';
+import { removeDistantDeadline } from './distant-deadlines.js';
 import {
-  ignoreDistantDeadlines,
+  interceptStreams,
   type LibraryCall,
   raiseReceiveWindows,
   raiseResetLimit,
@@ -39,6 +40,7 @@ import {
 } from './grpc-streams.js';
 import { type Heartbeats, withHeartbeats } from './heartbeats.js';
 import type { PortAccess } from './port-access.js';
+import { deferSessionShutdown } from './session-shutdown.js';
 import type { SharedPort } from './shared-port.js';
 
 interface ListenOptions extends BindOptions, InstrumentationOptions {
@@ -127,11 +129,15 @@ export async function listen(
   const memory = new CallMemory(methods, limits);
   const streamingPaths = new Set(methods.filter(({ responseStream }) => responseStream).map(({ path }) => path));
   for (const listener of bound.listeners) {
-    ignoreDistantDeadlines(listener);
+    interceptStreams(listener, (_stream, headers) => {
+      removeDistantDeadline(headers);
+      return true;
+    });
     raiseReceiveWindows(listener);
     raiseResetLimit(listener);
     memory.watchGrpc(listener);
     connections.watchGrpc(listener, streamingPaths);
+    deferSessionShutdown(listener);
   }
   const sharedPort = access?.protect({ ...bound, connections });
   if (access !== undefined && calls !== undefined) access.control.onRejected = observeRejections(methods, calls);
@@ -254,7 +260,7 @@ interface BoundPort {
  * Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose.
  *
  * The connection injector of grpc-js is not sufficient. It hides the HTTP/2 sessions and streams, which access control,
- * the connection limit and `ignoreDistantDeadlines` intercept. nice-grpc also provides no access to the injector.
+ * the connection limit and the memory budget intercept. nice-grpc also provides no access to the injector.
  */
 async function findListeners(bind: () => Promise<number>): Promise<BoundPort> {
   const servers: Server[] = [];

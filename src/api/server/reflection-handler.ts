@@ -5,7 +5,7 @@ import { create, type DescMessage, fromBinary, type Message, toBinary } from '@b
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { ReflectionV1Implementation } from '@grpc/reflection/build/src/implementations/reflection-v1.js';
 import { API_REGISTRY } from '../registry.js';
-import { mapStream, type RpcMethod } from '../rpc-method.js';
+import { decodeRequest, mapStream, type RpcMethod } from '../rpc-method.js';
 
 const REQUEST = API_REGISTRY.getMessage('grpc.reflection.v1.ServerReflectionRequest') as DescMessage;
 const RESPONSE = API_REGISTRY.getMessage('grpc.reflection.v1.ServerReflectionResponse') as DescMessage;
@@ -20,7 +20,7 @@ export function createReflectionHandler(services: string[]): RpcMethod['call'] {
   );
   const reflection = new ReflectionV1Implementation({ api: { fileDescriptorProtos } as never }, { services });
   const respond = (bytes: Uint8Array): Uint8Array => {
-    const request = fromBinary(REQUEST, bytes) as ReflectionRequest;
+    const request = decodeRequest({ decode: (each) => fromBinary(REQUEST, each) }, bytes) as ReflectionRequest;
     // Protobuf-ES represents a oneof as a case and a value, but @grpc/reflection uses one property per case.
     const { case: kind, value: argument } = request.messageRequest;
     const query = { host: request.host, messageRequest: kind as never, [kind]: argument };

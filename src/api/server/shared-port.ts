@@ -42,7 +42,9 @@ export class SharedPort {
       listener.removeAllListeners('connection');
       this.share(listener);
     }
-    options.secure?.on('secureConnection', (socket) => this.onSecured(socket));
+    if (options.secure === undefined) return;
+    options.connections.guard.watch(options.secure);
+    options.secure.on('secureConnection', (socket) => this.onSecured(socket));
   }
 
   get servesHttp(): boolean {
@@ -73,12 +75,14 @@ export class SharedPort {
     this.undecided.add(socket);
     this.options.connections.add(socket);
     socket.once('close', () => this.undecided.delete(socket));
-    peekPrefix(socket, (start) => {
-      if (start.startsWith(TLS_PREFIX) && this.options.secure !== undefined)
-        return this.secure(socket, this.options.secure);
-      this.decide(socket);
-      this.dispatch(socket, start === HTTP2_PREFIX);
-    });
+    peekPrefix(socket, (start) => this.options.connections.guard.run(socket, () => this.route(socket, start)));
+  }
+
+  private route(socket: Socket, start: string): void {
+    if (start.startsWith(TLS_PREFIX) && this.options.secure !== undefined)
+      return this.secure(socket, this.options.secure);
+    this.decide(socket);
+    this.dispatch(socket, start === HTTP2_PREFIX);
   }
 
   private decide(socket: Socket): void {
