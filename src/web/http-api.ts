@@ -43,7 +43,8 @@ let unsavedToken: string | undefined;
 
 /** Moves the token of a login link, `?token=TOKEN`, from the address bar to local storage. */
 function acceptLoginLink(): void {
-  const token = new URLSearchParams(location.search).get('token');
+  // A plus sign belongs to a Base64 token, and does not stand for a space.
+  const token = new URLSearchParams(location.search.replaceAll('+', '%2B')).get('token');
   if (token === null) return;
   writeStored(TOKEN_KEY, token);
   if (readStored(TOKEN_KEY) !== token) unsavedToken = token;

@@ -138,9 +138,11 @@ export class AccessControl {
     const tokenScope = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
     const certificate = this.usesTls ? this.checkCertificate(connection, socket) : { problem: MISSING_TOKEN_MESSAGE };
     if ('problem' in certificate) {
-      if (tokenScope === undefined)
-        throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? certificate.problem : INVALID_TOKEN_MESSAGE);
-      return tokenScope;
+      if (tokenScope !== undefined) return tokenScope;
+      if (tokens !== undefined) throw new PeersterError('UNAUTHENTICATED', INVALID_TOKEN_MESSAGE);
+      // The web UI shows its login hint if the message mentions a bearer token.
+      const acceptsToken = this.tokens !== undefined && certificate.problem === MISSING_CERTIFICATE_MESSAGE;
+      throw new PeersterError('UNAUTHENTICATED', acceptsToken ? MISSING_CREDENTIALS_MESSAGE : certificate.problem);
     }
     return tokenScope !== undefined && includesScope(tokenScope, certificate.scope) ? tokenScope : certificate.scope;
   }
@@ -163,6 +165,7 @@ interface Caller {
 const CLIENT_FILES_HINT = "ca.pem, client.pem and client-key.pem from the server's --tls directory";
 
 const PLAINTEXT_MESSAGE = `this port requires TLS, but the request was sent in plaintext; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
+const MISSING_CREDENTIALS_MESSAGE = `missing client certificate or bearer token; send a token, or connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
 const MISSING_CERTIFICATE_MESSAGE = `missing client certificate; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
 
 /** Returns the caller that the client certificate identifies, or an error message if there is no valid certificate. */
