@@ -118,6 +118,6 @@ function isPersonal(path: string, homes: readonly string[]): boolean {
   const real = realpathSync(path);
   // Accounts from a directory service are not in /etc/passwd.
   if (dirname(real) === '/home' || basename(real) === '.local') return true;
-  const locals = homes.map((home) => join(home, '.local')).filter(existsSync);
+  const locals = homes.flatMap((home) => [join(home, '.local'), join(home, '.local/share')]).filter(existsSync);
   return [...homes, ...locals].some((each) => join(realpathSync(each), '/').startsWith(join(real, '/')));
 }
