@@ -30,7 +30,7 @@ async function start() {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
   onTestFinished(async () => {
     now.mockRestore();
-    await new Promise(setImmediate); // See `resetSoon`.
+    await new Promise(setImmediate); // See `runAfterParsing`.
     for (const each of sessions) each.destroy();
   });
   const open = (method: string, on = session): ClientHttp2Stream =>

@@ -148,7 +148,7 @@ test('the server refuses calls on a connection with too many unread responses', 
     }
   });
   expect(await refused).toBe(true);
-  await new Promise(setImmediate); // See `resetSoon`.
+  await new Promise(setImmediate); // See `runAfterParsing`.
   session.destroy();
 });
 

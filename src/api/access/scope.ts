@@ -42,7 +42,7 @@ export function getScope({ metadata }: CallContext): string {
 }
 
 /** Reports whether the call has a scope, because the server authenticates clients or the caller has requested one. */
-export function hasAccessControl({ metadata }: CallContext): boolean {
+export function hasCallerScope({ metadata }: CallContext): boolean {
   return metadata.has(SCOPE_METADATA_KEY);
 }
 

@@ -31,7 +31,7 @@ import { type AccessControl, authorizeRequest } from '../access/access-control.j
 import { createCallContext } from '../call-context.js';
 import { API_REGISTRY } from '../registry.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
-import { removeDistantDeadline } from '../server/distant-deadlines.js';
+import { removeDistantDeadline, TIMEOUT_HEADER } from '../server/distant-deadlines.js';
 import { type CallHandler, type HttpHandler, pathOf, rejectRequest } from '../server/http-handler.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 import { parseJsonRequest } from './json.js';
@@ -195,9 +195,6 @@ async function handleConnectCall(
 
 /** Strict decoder that throws on invalid UTF-8 instead of silently inserting replacement characters. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
-
-/** Name of the Connect protocol header that carries the client's timeout, in milliseconds. */
-const TIMEOUT_HEADER = 'connect-timeout-ms';
 
 /**
  * Handles a call with a JSON body. Unary responses follow the Connect protocol, but this function produces them about

@@ -26,7 +26,7 @@ import {
   findAccount,
 } from '../call-budget.js';
 import { mapStream, type RequestBytes, type RpcMethod, type RpcMethodInfo } from '../rpc-method.js';
-import { endCall, interceptStreams, type LibraryCall, resetSoon } from './grpc-streams.js';
+import { endCall, interceptStreams, type LibraryCall, runAfterParsing } from './grpc-streams.js';
 import { pathOf, rejectRequest } from './http-handler.js';
 
 /** Fraction of the process's memory that calls may use, up to `LIMITS.callBytes`. */
@@ -321,7 +321,7 @@ class GrpcCall extends MeteredCall {
     if (!stream.writableEnded) endCall(stream, error);
     if (!hasResponded) return;
     // The trailers may queue behind the unread data. gRPC clients report this reset as RESOURCE_EXHAUSTED.
-    resetSoon(() => {
+    runAfterParsing(() => {
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       stream.destroy();
     });

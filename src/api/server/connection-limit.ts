@@ -18,7 +18,7 @@ import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { isPublic } from '../access/method-scopes.js';
 import { type Connection, DispatchGuard } from './dispatch-guard.js';
-import { endCall, interceptStreams, resetSoon } from './grpc-streams.js';
+import { endCall, interceptStreams, runAfterParsing } from './grpc-streams.js';
 import { rejectRequest } from './http-handler.js';
 
 interface ConnectionLimitOptions {
@@ -160,7 +160,7 @@ export class ConnectionLimit {
       b[1].anonymous.size > a[1].anonymous.size ? b : a,
     );
     // A proxy may carry authorized calls on the same connection.
-    if (calls > 0) for (const each of anonymous) resetSoon(() => each.destroy());
+    if (calls > 0) for (const each of anonymous) runAfterParsing(() => each.destroy());
     this.anonymousCount -= anonymous.size;
     anonymous.clear();
     if (calls === 0) this.evict(connection);

@@ -12,7 +12,7 @@ import { inspect } from 'node:util';
 import { setLogger } from '@grpc/grpc-js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { emitWarning } from '../status.js';
-import { resetSoon } from './grpc-streams.js';
+import { runAfterParsing } from './grpc-streams.js';
 
 export type Connection = Socket | Http2Session;
 
@@ -65,7 +65,7 @@ export class DispatchGuard {
     try {
       dispatch();
     } catch (error) {
-      if (connection !== undefined) resetSoon(() => this.close(connection));
+      if (connection !== undefined) runAfterParsing(() => this.close(connection));
       const message = 'closed a connection after an internal error';
       if (this.monitor === undefined) emitWarning(message, error);
       else this.monitor.warn(message, { cause: inspect(error) });

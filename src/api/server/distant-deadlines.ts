@@ -1,6 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 
+/** Name of the Connect protocol header that carries the client's timeout, in milliseconds. */
+export const TIMEOUT_HEADER = 'connect-timeout-ms';
+
 /** Milliseconds per unit of the `grpc-timeout` header, for the units in which its eight digits can overflow a timer. */
 const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000 };
 
@@ -11,5 +14,5 @@ const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60
 export function removeDistantDeadline(headers: IncomingHttpHeaders): void {
   const [, amount, unit = ''] = /(\d{1,8})\s*([HMS])/.exec(String(headers['grpc-timeout'])) ?? [];
   if (Number(amount) * (TIMEOUT_UNITS_MS[unit] ?? 0) > MAX_TIMER_DELAY_MS) delete headers['grpc-timeout'];
-  if (Number(headers['connect-timeout-ms']) > MAX_TIMER_DELAY_MS) delete headers['connect-timeout-ms'];
+  if (Number(headers[TIMEOUT_HEADER]) > MAX_TIMER_DELAY_MS) delete headers[TIMEOUT_HEADER];
 }

@@ -65,11 +65,11 @@ export const registerCall: ServerInterceptor = (_method, call) => {
 };
 
 /**
- * Runs code that resets streams after the current input has been parsed. On Node.js 20, resets from within the parser can
- * free the stream that it is working on, which corrupts the heap.
+ * Runs code that ends streams or sessions after the current input has been parsed. On Node.js 20, doing so from within the
+ * parser can free the stream that it is working on, which corrupts the heap.
  */
-export function resetSoon(reset: () => void): void {
-  setImmediate(reset);
+export function runAfterParsing(action: () => void): void {
+  setImmediate(action);
 }
 
 /** Time after its status at which a call is reset if the client is still sending, in milliseconds. */
@@ -81,7 +81,7 @@ const RESET_DELAY_MS = 100;
  */
 export function endCall(stream: ServerHttp2Stream, cause: PeersterError): void {
   if (stream.destroyed || stream.closed) return;
-  if (stream.writableEnded) return resetSoon(() => stream.close(constants.NGHTTP2_REFUSED_STREAM));
+  if (stream.writableEnded) return runAfterParsing(() => stream.close(constants.NGHTTP2_REFUSED_STREAM));
   // An immediate reset would make some versions of Node.js discard the status. After NO_ERROR, a Node.js client
   // would wait forever for its pending writes.
   if (!stream.headersSent)

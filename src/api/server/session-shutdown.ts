@@ -6,7 +6,7 @@
 
 import type { Http2Server, Http2Session } from 'node:http2';
 import type { Server } from 'node:net';
-import { interceptStreams, resetSoon } from './grpc-streams.js';
+import { interceptStreams, runAfterParsing } from './grpc-streams.js';
 
 /** Replaces `close` and `destroy` in each session of a server with versions that are safe to call at any time. */
 export function deferSessionShutdown(listener: Server): void {
@@ -27,7 +27,7 @@ export function deferSessionShutdown(listener: Server): void {
       openStreams++;
       stream.once('close', () => {
         openStreams--;
-        if (closing.has(session)) resetSoon(endIfDrained);
+        if (closing.has(session)) runAfterParsing(endIfDrained);
       });
     });
     session.close = (onClose) => {
@@ -36,11 +36,11 @@ export function deferSessionShutdown(listener: Server): void {
       if (closing.has(session)) return;
       closing.add(session);
       session.goaway();
-      resetSoon(endIfDrained);
+      runAfterParsing(endIfDrained);
     };
     session.destroy = (...args) => {
       closing.add(session);
-      resetSoon(() => destroy(...args));
+      runAfterParsing(() => destroy(...args));
     };
   });
 }

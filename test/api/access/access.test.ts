@@ -54,8 +54,15 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
 test('a caller cannot renegotiate TLS, which would replace its certificate', { tags: ['slow'] }, async () => {
   const { server } = await startSecureServer();
   const port = Number(server.address.split(':')[1]);
-  const socket = connectTls({ host: '127.0.0.1', port, maxVersion: 'TLSv1.2', rejectUnauthorized: false });
+  const socket = connectTls({
+    host: '127.0.0.1',
+    port,
+    ALPNProtocols: ['h2'],
+    maxVersion: 'TLSv1.2',
+    rejectUnauthorized: false,
+  });
   await once(socket, 'data');
+  await new Promise(setImmediate); // A renegotiation cannot start while OpenSSL is reading.
   const error = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve));
   socket.destroy();
   expect(String(error)).toContain('no renegotiation');

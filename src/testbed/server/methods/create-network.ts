@@ -2,7 +2,7 @@
 // engine, and registers the resulting network.
 
 import type { CallContext } from 'nice-grpc';
-import { hasAccessControl } from '../../../api/access/scope.js';
+import { hasCallerScope } from '../../../api/access/scope.js';
 import { enumToString } from '../../../api/messages/enums.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
@@ -134,7 +134,7 @@ async function openHostedNetwork(
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
   const audit = digest === undefined ? undefined : { digest, invariants: false };
   const { scenario, remove } = await receiveStrategies(requested, request);
-  const hasPrivateNodes = hasAccessControl(call);
+  const hasPrivateNodes = hasCallerScope(call);
   const options = {
     setUp: slicingOptions(memory, call.signal),
     loop: memory.loop,
