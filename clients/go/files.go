@@ -59,7 +59,7 @@ func wrapUnlessEOF(err error) error {
 // SharePath shares a file by its path relative to the node's shared directory. It fails with reason UNKNOWN_FILE if the
 // file does not exist, and with UNREADABLE_FILE if the node cannot read it.
 //
-// Start a network with [WithDirectory], and put the file in _SharedFiles there.
+// Start a network with [WithDirectory], and put the file in _SharedFiles there, or start a node with "--shared=DIR".
 func (n *Node) SharePath(ctx context.Context, path string) (*pb.NodeFile, error) {
 	stream, err := n.RPC.ShareFile(ctx)
 	if err != nil {

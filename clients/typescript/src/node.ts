@@ -524,7 +524,7 @@ export class Node implements AsyncDisposable {
    * Shares a file that is already on the node's machine.
    *
    * @param path - Path relative to the node's shared directory. Start a test network with the `directory` option, and put
-   *   the file in `_SharedFiles` there.
+   *   the file in `_SharedFiles` there, or start a node with `--shared=DIR`.
    * @throws {PeersterError} `UNKNOWN_FILE`, `UNREADABLE_FILE`, `FILE_CHANGED`, `INVALID_FILE` or `TOO_MANY_FILES`.
    */
   sharePath(path: string, options: CallOptions = {}): Promise<NodeFile> {

@@ -44,7 +44,7 @@ export async function startSharedNetwork(options: StartNetworkOptions, defaultSe
   const server = await reserved;
   const { program, address, credentials } = server.started;
   const connection = connectAndOwn(address, credentials, () => server.release(name));
-  return Object.assign(await Network.create(connection, { ...request, name }), { program });
+  return Object.assign(await Network.create(connection, { ...request, name, privateDirectory: true }), { program });
 }
 
 /** Returns a working server that keeps running until `network` is released. */

@@ -639,7 +639,7 @@ class Node:
 
         Args:
             path: Path relative to the node's shared directory. Start a test network with ``directory``, and put
-                the file in ``_SharedFiles`` there.
+                the file in ``_SharedFiles`` there, or start a node with ``--shared=DIR``.
 
         Raises:
             PeersterError: The file does not exist or cannot be read.
