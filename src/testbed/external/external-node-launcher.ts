@@ -23,15 +23,10 @@ import {
 } from '../scenario/external/commands.js';
 import { courseOfProgram, type ExternalProgram } from '../scenario/external/external-program.js';
 import { PORT_IN_USE, programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
-import {
-  arePortsFree,
-  ExternalPrograms,
-  isPortOpen,
-  launchOptionsFor,
-  MAX_START_ATTEMPTS,
-} from './build/external-programs.js';
+import { arePortsFree, ExternalPrograms, launchOptionsFor, MAX_START_ATTEMPTS } from './build/external-programs.js';
 import { HttpInstance } from './http-node.js';
 import { launchMaelstrom } from './maelstrom.js';
+import { isPortOpen } from './open-ports.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 const HOST = '127.0.0.1';
@@ -110,7 +105,7 @@ async function launchOnce(
   const ports = isHttp || instance.supports('ui') ? [gossip, ui] : [gossip];
   const { readyPattern, limits } = program;
   const wait = async (signal: AbortSignal): Promise<void> => {
-    await (readyPattern === undefined ? waitForPorts(init.name, ports, signal) : process.ready);
+    await (readyPattern === undefined ? waitForPorts(ports, signal) : process.ready);
     if (instance instanceof HttpInstance) await instance.initialize();
   };
   return instance.start(process, limits.start, wait, () =>
@@ -143,14 +138,9 @@ function argvOf(
   });
 }
 
-async function waitForPorts(name: string, [gossip, ui]: readonly number[], signal: AbortSignal): Promise<void> {
+async function waitForPorts([gossip, ui]: readonly number[], signal: AbortSignal): Promise<void> {
   for (;;) {
     const isGossipOpen = await isPortOpen(gossip as number, 'udp');
-    if (isGossipOpen === undefined)
-      throw new PeersterError(
-        'UNSUPPORTED',
-        `cannot detect open ports on this system; set a ready pattern so that the testbed can detect when ${name} has started`,
-      );
     if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
     await setTimeout(POLL_INTERVAL_MS, undefined, { signal });
   }

@@ -2,14 +2,9 @@
 // loopback interface.
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { EventLoopLag } from '../../../testbed/checker/machine/machine-monitor.js';
-import {
-  arePortsFree,
-  ExternalPrograms,
-  isPortOpen,
-  launchOptionsFor,
-} from '../../../testbed/external/build/external-programs.js';
+import { arePortsFree, ExternalPrograms, launchOptionsFor } from '../../../testbed/external/build/external-programs.js';
+import { isPortOpen } from '../../../testbed/external/open-ports.js';
 import type { ClientCall } from '../../../testbed/scenario/external/commands.js';
 import type { ExternalProgram } from '../../../testbed/scenario/external/external-program.js';
 import { nodeExitedError, type ProcessHandle } from '../../../testbed/supervisor/process-handle.js';
@@ -80,8 +75,6 @@ interface SocketNodeResources {
 
 /** Interval for polling whether the node has opened its ports, in milliseconds. */
 const POLL_INTERVAL_MS = 10;
-/** Time to wait for the node to start if the operating system does not report open ports, in milliseconds. */
-const FALLBACK_STARTUP_WAIT_MS = 2_000;
 /** Sampling interval for event-loop lag, in milliseconds. */
 const LAG_SAMPLE_INTERVAL_MS = 20;
 
@@ -218,10 +211,9 @@ class SocketHarness extends Harness {
     const { start } = this.factory.program.limits;
     while (this.exitReason === undefined) {
       const isUp = await isPortOpen(ports[0], 'udp');
-      if (isUp === undefined) return sleep(FALLBACK_STARTUP_WAIT_MS);
       // Proceed after the timeout even if the UIPort is still closed. Only the checks that use the client will be
       // inconclusive.
-      const isReady = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
+      const isReady = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')));
       if (isReady || (isUp && this.now > start)) return;
       if (this.now > start)
         throw new InconclusiveError(

@@ -7,7 +7,7 @@ import { randomInt } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, stat } from 'node:fs/promises';
+import { mkdir, mkdtemp, stat } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -268,21 +268,4 @@ async function canListen(socket: Socket | Server): Promise<boolean> {
   } finally {
     socket.close();
   }
-}
-
-const UDP_TABLES = ['/proc/net/udp', '/proc/net/udp6'];
-const TCP_TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
-
-/**
- * Whether any process has a socket bound to the port. Returns undefined on systems without /proc/net. Reading the TCP
- * tables takes milliseconds, so they are read last and only if necessary.
- */
-export async function isPortOpen(port: number, kind: 'udp' | 'any'): Promise<boolean | undefined> {
-  const local = new RegExp(`^ *\\d+: [0-9A-F]+:${port.toString(16).toUpperCase().padStart(4, '0')} `, 'm');
-  for (const path of kind === 'udp' ? UDP_TABLES : [...UDP_TABLES, ...TCP_TABLES]) {
-    const table = await readFile(path, 'latin1').catch(() => undefined);
-    if (table === undefined && path === UDP_TABLES[0]) return undefined;
-    if (table !== undefined && local.test(table)) return true;
-  }
-  return false;
 }
