@@ -287,11 +287,12 @@ function toSpawn({
   const argv = bin === undefined ? given : ['/bin/sh', '-c', 'PATH="$PWD/$0:$PATH"; exec "$@"', bin, ...given];
   // Python buffers its output when it writes to a pipe. Programs that communicate over named pipes flush explicitly.
   const unbuffered = pipes === undefined ? { PYTHONUNBUFFERED: '1' } : {};
-  // Set a default LANG, because Java otherwise corrupts non-ASCII characters in its arguments.
+  // Set a default LANG, because Java otherwise corrupts non-ASCII characters in its arguments. Python on Windows
+  // ignores LANG, and writes to a pipe in a legacy code page unless PYTHONUTF8 is set.
   if (sandbox === undefined)
     return {
       argv: withFileLimit(argv, limits.openFiles),
-      env: { LANG: 'C.UTF-8', ...env, ...unbuffered },
+      env: { LANG: 'C.UTF-8', PYTHONUTF8: '1', ...env, ...unbuffered },
       cwd: directory,
     };
   return {

@@ -40,7 +40,8 @@ def run(node_type: type[Node]) -> None:
     elif command is not None:
         send_command(command, options.UIPort)
     else:
-        sys.stdout.reconfigure(line_buffering=True, errors="surrogateescape")  # type: ignore[union-attr]
+        # The default on Windows is a legacy code page, which cannot encode every message.
+        sys.stdout.reconfigure(encoding="utf-8", line_buffering=True, errors="surrogateescape")  # type: ignore[union-attr]
         random.seed(options.seed)
         host = SocketHost(options.gossipAddr, options.UIPort)
         host.serve(node_type(config_from_flags(options, host.address), host))
