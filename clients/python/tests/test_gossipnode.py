@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
 import subprocess
 import sys
@@ -160,7 +161,9 @@ def ports() -> list[int]:
 @pytest.fixture
 def node(program: Path, ports: list[int]) -> Iterator[subprocess.Popen[str]]:
     flags = [f"-UIPort={ports[0]}", f"--gossipAddr=127.0.0.1:{ports[1]}", "-name", "n1"]
-    with subprocess.Popen([sys.executable, program, *flags], stdout=subprocess.PIPE, text=True) as process:
+    command = [sys.executable, str(program), *flags]
+    env = {**os.environ, "PYTHONIOENCODING": "cp1252"}  # The default for a pipe on Windows.
+    with subprocess.Popen(command, stdout=subprocess.PIPE, encoding="utf-8", env=env) as process:
         yield process
         process.kill()
 
@@ -169,10 +172,10 @@ def test_node_replies_on_a_udp_socket(node: subprocess.Popen[str], ports: list[i
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as peer:
         peer.settimeout(0.1)
         assert decode_packet(
-            send_until_reply(peer, encode_packet(RumorMessage("A", 1, "Hello")), ports[1])
-        ) == RumorMessage("n1", 1, "Hello")
+            send_until_reply(peer, encode_packet(RumorMessage("A", 1, "Łukas")), ports[1])
+        ) == RumorMessage("n1", 1, "Łukas")
         assert node.stdout is not None
-        assert node.stdout.readline() == f"RUMOR origin A from 127.0.0.1:{peer.getsockname()[1]} ID 1 contents Hello\n"
+        assert node.stdout.readline() == f"RUMOR origin A from 127.0.0.1:{peer.getsockname()[1]} ID 1 contents Łukas\n"
 
 
 def send_until_reply(peer: socket.socket, datagram: bytes, port: int) -> bytes:

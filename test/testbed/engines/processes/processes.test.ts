@@ -120,6 +120,11 @@ test('the output filter drops lines about rumors and repeated copies of the same
   expect(lines.filter(makeLineFilter())).toEqual([lines[0], lines[1], lines[4]]);
 });
 
+test('the supervisor selects UTF-8 for Python, whose default on Windows is a legacy code page', async () => {
+  const { lines } = await run('', { argv: ['/bin/sh', '-c', 'echo "$PYTHONUTF8"'], env: {} });
+  expect(lines).toMatchObject([{ text: '1' }]);
+});
+
 test('LineSplitter joins lines across chunks and truncates very long lines', () => {
   const splitter = new LineSplitter();
   expect(splitter.read('starting\nru')).toEqual(['starting']);
