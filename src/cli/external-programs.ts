@@ -2,7 +2,7 @@
 // those commands, and rerunning the current command in a sandbox.
 
 import { existsSync, statSync } from 'node:fs';
-import { relative, resolve } from 'node:path';
+import { relative, resolve, sep } from 'node:path';
 import { applyRecipe } from '../testbed/external/build/build-program.js';
 import { quoteShellWord, splitShellWords } from '../testbed/scenario/external/commands.js';
 import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/external/external-program.js';
@@ -106,7 +106,7 @@ export function resolveProgramFiles(program: ExternalProgram): ExternalProgram {
 
 /** Reports whether a word is unambiguously a path. */
 export function isPath(word: string): boolean {
-  return word.includes('/');
+  return word.includes('/') || word.includes(sep);
 }
 
 /**

@@ -15,7 +15,9 @@ from unittest.mock import Mock, patch
 import pytest
 
 from gossipnode import PrivateMessage, RumorMessage
+from gossipnode._client import send_command
 from gossipnode._sockets import SocketHost
+from gossipnode.command import Command
 from gossipnode.packets import decode_packet, encode_packet
 
 ROOT = Path(__file__).parents[3]
@@ -210,3 +212,9 @@ def test_connection_reset_on_windows_does_not_stop_a_node() -> None:
     host._receive_datagram(node)
     host._receive_command(node)
     assert node.mock_calls == []
+
+
+def test_client_reports_a_connection_reset_on_windows_as_a_missing_node() -> None:
+    with patch("socket.socket") as opened, pytest.raises(SystemExit, match="No node is listening"):
+        opened.return_value.__enter__.return_value.recv.side_effect = ConnectionResetError
+        send_command(Command(text="hello"), 1)

@@ -382,12 +382,12 @@ export class LineSplitter {
   /** @param maxLength Maximum length of an unterminated line to buffer, in UTF-16 code units. The excess is dropped. */
   constructor(private readonly maxLength = MAX_LINE_CHARS) {}
 
-  /** Returns the lines that this chunk completes. */
+  /** Returns the lines that this chunk completes, without their LF or CRLF endings. */
   read(chunk: string): readonly string[] {
     const lines = chunk.split('\n');
     lines[0] = this.unfinished + lines[0];
     this.unfinished = (lines.pop() as string).slice(0, this.maxLength);
-    return lines;
+    return lines.map((line) => (line.endsWith('\r') ? line.slice(0, -1) : line));
   }
 }
 

@@ -12,7 +12,7 @@ import type { ExternalProgram } from './external-program.js';
  * Matches one shell token: whitespace, a single-quoted string, a double-quoted string, an escaped character or unquoted
  * text.
  */
-const SHELL_TOKEN = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gsy;
+const SHELL_TOKEN = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|(\\.)|([^\s'"\\]+)/gsy;
 
 /**
  * Splits a command line into words. Quotes and backslashes work as in a shell, but no other shell syntax is supported.
@@ -20,6 +20,9 @@ const SHELL_TOKEN = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gsy;
  * @throws INVALID_SETTING if a quote is unterminated.
  */
 export function splitShellWords(text: string): readonly string[] {
+  // On Windows, a backslash separates directories unless it precedes a quote or a space. Browsers have no `process`.
+  const isWindows = (globalThis as { process?: { platform?: string } }).process?.platform === 'win32';
+  const escapePattern = isWindows ? /\\(['" ])/g : /\\(.)/gs;
   const words: string[] = [];
   let word: string | undefined;
   let at = 0;
@@ -27,7 +30,7 @@ export function splitShellWords(text: string): readonly string[] {
     const [all, blank, single, double, escaped, plain] = match;
     at += all.length;
     if (blank === undefined)
-      word = (word ?? '') + (single ?? double?.replace(/\\(.)/gs, '$1') ?? escaped ?? plain ?? '');
+      word = (word ?? '') + (single ?? (double ?? escaped)?.replace(escapePattern, '$1') ?? plain ?? '');
     else if (word !== undefined) {
       words.push(word);
       word = undefined;

@@ -125,6 +125,15 @@ test('the supervisor selects UTF-8 for Python, whose default on Windows is a leg
   expect(lines).toMatchObject([{ text: '1' }]);
 });
 
+test('a ready pattern that ends with $ matches a line with a Windows line ending', async () => {
+  const kinds: string[] = [];
+  await new Promise<void>((resolve) => {
+    const launch = { argv: ['printf', 'ready\\r\\n'], readyPattern: '^ready$' };
+    void new SupervisedProcess(1, launch, ({ kind }) => (kind === 'ended' ? resolve() : kinds.push(kind)));
+  });
+  expect(kinds).toContain('ready');
+});
+
 test('LineSplitter joins lines across chunks and truncates very long lines', () => {
   const splitter = new LineSplitter();
   expect(splitter.read('starting\nru')).toEqual(['starting']);
