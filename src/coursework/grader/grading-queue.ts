@@ -541,8 +541,10 @@ function createEnsureProgramCommand(command: string, { isSandboxed }: ExternalPr
   const hint = quoteShellWord(
     `cannot find ${missing} after the build${besides}; specify a different "node", "client" or "build" command under "programs" in the grading file`,
   );
+  // macOS has no `timeout` command, so only the build timeout applies there.
+  const timeout = '$(command -v timeout > /dev/null && echo timeout 60)';
   const build = `make; ${exists} || make ${path} || go build -o ${path} ${formatShellWord(`./${dirname(name)}`)}`;
-  return `${replace}; ${prepare}; ${exists} || timeout 60 sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${exists} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;
+  return `${replace}; ${prepare}; ${exists} || ${timeout} sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${exists} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;
 }
 
 function failedWith(failure: string): BuildAndRunResult {

@@ -246,7 +246,7 @@ function explainStartFailure({ argv, directory = '.' }: LaunchOptions): string |
     const [, interpreter] = /^#! *(\S+)/.exec(line) ?? [];
     if (interpreter === undefined) return undefined;
     if (line.endsWith('\r'))
-      return `${program} has Windows line endings; convert them with: sed -i 's/\\r$//' ${program}`;
+      return `${program} has Windows line endings; convert them with: perl -pi -e 's/\\r$//' ${program}`;
     return existsSync(interpreter)
       ? undefined
       : `${program} requires the interpreter ${interpreter}, which is not installed`;

@@ -2,7 +2,11 @@
 
 import { describe, expect, test } from 'vitest';
 import { findRecipe } from '../../../../src/testbed/external/build/recipes/find-recipe.js';
-import type { Recipe, RecipeOptions } from '../../../../src/testbed/external/build/recipes/recipe.js';
+import {
+  convertLineEndings,
+  type Recipe,
+  type RecipeOptions,
+} from '../../../../src/testbed/external/build/recipes/recipe.js';
 import { requires } from '../../../support/requires.js';
 
 /** Returns the recipe for a source tree given as a map from paths to file contents. */
@@ -378,7 +382,7 @@ describe('findRecipe for Go', requires('go'), () => {
       'client/client.c': 'flag("-UIPort="); flag("-msg=");',
     });
     expect(build).toEqual([
-      `sed -i 's/\\r$//' ${path}; make -i -C ${directory}; test -x ./client/client`,
+      `${convertLineEndings(path)}; make -i -C ${directory}; test -x ./client/client`,
       'go build -o Peerster .',
     ]);
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
@@ -841,7 +845,7 @@ describe('findRecipe for other build systems', () => {
     const named = ['client', 'peerster']
       .map((name) => `test -x ${name} || ! make -n ${name} > /dev/null 2>&1 || make ${name}`)
       .join('; ');
-    expect(build).toEqual(["sed -i 's/\\r$//' Makefile", 'make', named]);
+    expect(build).toEqual([convertLineEndings('Makefile'), 'make', named]);
     expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
   });
 
@@ -894,7 +898,7 @@ describe('findRecipe for other build systems', () => {
 
   test('findRecipe runs submitted Linux binaries and scripts directly, and rejects macOS binaries', () => {
     const { steps, build, node } = recipeFor({ 'ann/Peerster': '\u007fELF', 'ann/client/client': '#!/bin/sh\n' });
-    expect(build).toEqual(["sed -i 's/\\r$//' client/client", 'chmod +x Peerster client/client']);
+    expect(build).toEqual([convertLineEndings('client/client'), 'chmod +x Peerster client/client']);
     expect(node).toBe(`./Peerster ${NODE_FLAGS}`);
     expect(steps).toEqual([
       "used Peerster and client/client as submitted, because the node's source code was not found",

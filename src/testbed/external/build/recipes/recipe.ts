@@ -68,7 +68,9 @@ export const SKIPPED_DIRECTORIES = new Set([
  * command in a script or Makefile.
  */
 export function convertLineEndings(...files: readonly string[]): string {
-  return `sed -i 's/\\r$//' ${files.map(formatShellWord).join(' ')}`;
+  // The sed of macOS requires a backup suffix, may not know \r, and rejects invalid UTF-8 outside the C locale.
+  const paths = (suffix: string): string => files.map((file) => formatShellWord(file + suffix)).join(' ');
+  return `env LC_ALL=C sed -i.crlf~ "s/$(printf '\\r')\\$//" ${paths('')} && rm -f ${paths('.crlf~')}`;
 }
 
 /** Advice appended to the error message if no recipe matches. */
