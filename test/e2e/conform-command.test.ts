@@ -59,6 +59,13 @@ describe('peerster conform', () => {
     expect(readdirSync(directory)).toEqual(['Peerster']);
   });
 
+  test('conform builds and runs a program in directories named Peerster, as the scripts of the course do', async () => {
+    writeFileSync(join(directory, 'start.sh'), `cd ../Peerster && exec ${NODE} "$@"\n`);
+    const options = ['--only', 'G2', '--directory', directory, '--build', 'test -f ../Peerster/start.sh'];
+    const { status, lines } = await runCommand('conform', ...options, '--', 'sh', 'start.sh');
+    expect([status, lines.at(-2)]).toEqual([0, '1 passed, 0 failed, 0 not tested']);
+  });
+
   test('conform retries on different ports if another program has taken a port', async () => {
     const other = createServer().listen(0);
     onTestFinished(() => void other.close());

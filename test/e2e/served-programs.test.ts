@@ -64,7 +64,7 @@ test("a sandboxed stdio node cannot see the host's files or network interfaces",
   const spy = { ...STDIO_NODE, node: `node spy.mjs ${directory}/spy.mjs`, directory };
   for (const [sandboxed, seen] of [
     [false, / true \d+$/],
-    [true, /^\/submission false 0$/],
+    [true, /^\/Peerster false 0$/],
   ] as const) {
     const name = `sandboxed-${sandboxed}`;
     await networks.createNetwork(externalLineRequest({ ...spy, sandboxed }, { name }));

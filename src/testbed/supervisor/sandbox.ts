@@ -35,10 +35,16 @@ export interface Sandbox {
 }
 
 /**
+ * Name of every copy of a program's directory. The scripts of the EPFL course (CS-438) require this name, so
+ * submissions rely on it, for example in the path `../Peerster/_SharedFiles`.
+ */
+export const PROGRAM_DIRECTORY_NAME = 'Peerster';
+
+/**
  * The paths of the working directory, the home directory and the build cache inside the sandbox. The paths are fixed so
  * that absolute paths in build output remain valid when a directory is copied.
  */
-export const SANDBOX_PATHS = { directory: '/submission', home: '/tmp', cache: '/build-cache' } as const;
+export const SANDBOX_PATHS = { directory: `/${PROGRAM_DIRECTORY_NAME}`, home: '/tmp', cache: '/build-cache' } as const;
 
 /** Directories that contain the system's programs and libraries. */
 const SYSTEM_DIRECTORIES = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store'];

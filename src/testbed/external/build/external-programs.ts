@@ -22,7 +22,7 @@ import {
 import { findBuiltProgram } from '../../supervisor/built-program.js';
 import { SupervisorClient, splitFailureMessage } from '../../supervisor/process-handle.js';
 import type { LaunchOptions } from '../../supervisor/protocol.js';
-import { prepareSandbox, sandboxOf } from '../../supervisor/sandbox.js';
+import { PROGRAM_DIRECTORY_NAME, prepareSandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { removeDirectory } from '../../supervisor/supervisor.js';
 import { applyRecipe, copyDirectory, runBuild, writeFiles } from './build-program.js';
 
@@ -60,7 +60,7 @@ export class ExternalPrograms {
   async directoryOf(node: number | string, program: ExternalProgram): Promise<string> {
     const built = await this.build(program);
     if (built !== undefined && program.isInPlace) return built;
-    const directory = join(await this.rootDirectory(), `node-${node}`);
+    const directory = join(await this.rootDirectory(), `node-${node}`, PROGRAM_DIRECTORY_NAME);
     if (existsSync(directory)) return directory;
     if (built === undefined) {
       ensureDirectory(directory); // Another network may be creating the same directory concurrently.
@@ -172,7 +172,9 @@ export class ExternalPrograms {
       throw invalidRequest(
         `cannot run ${directory} in place: the build must run in a copy of the directory because it generates ${Object.keys(files).join(', ')}`,
       );
-    const buildDirectory = isInPlace ? directory : join(await this.rootDirectory(), `build-${number}`);
+    const buildDirectory = isInPlace
+      ? directory
+      : join(await this.rootDirectory(), `build-${number}`, PROGRAM_DIRECTORY_NAME);
     if (!isInPlace) {
       await copyDirectory(directory, buildDirectory);
       for (const name of courseOfProgram(program).programs?.directories ?? [])
