@@ -1,15 +1,6 @@
 // Tests the V8 code cache that the launcher creates on first use.
 
-import {
-  chmodSync,
-  chownSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  truncateSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, statSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { newDirectory } from '../support/test-directory.js';
@@ -17,12 +8,23 @@ import { TestProcesses } from './test-processes.js';
 
 const NODE = ['node', '--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready'];
 const SERVER = ['network', 'serve', '--port=0', '--ready'];
-const OTHER_USER = 12_345;
 
-/** Preloaded module that reports whether V8 accepted a cache. If REJECT is set, a changed flag makes V8 reject it. */
+/**
+ * Preloaded module that reports whether V8 accepted a cache. If REJECT is set, a changed flag makes V8 reject it.
+ * OTHER_OWNER names a function of `fs` that then reports another owner, because only root can change a file's owner.
+ */
 const PROBE = `
   const vm = require('node:vm');
   if (process.env.REJECT) require('node:v8').setFlagsFromString('--expose-gc');
+  if (process.env.OTHER_OWNER) {
+    const fs = require('node:fs');
+    const stat = fs[process.env.OTHER_OWNER];
+    fs[process.env.OTHER_OWNER] = (...args) => {
+      const stats = stat(...args);
+      if (stats) stats.uid++;
+      return stats;
+    };
+  }
   vm.Script = class extends vm.Script {
     constructor(...args) {
       super(...args);
@@ -120,15 +122,13 @@ describe('code cache', () => {
     expect(await startAndKill()).not.toContain('cache hit');
   });
 
-  test.runIf(process.geteuid?.() === 0)("root does not write to another user's home or load their cache", async () => {
-    const { home, files, startAndKill } = createHome();
-    chownSync(home, OTHER_USER, OTHER_USER);
-    await startAndKill();
+  test("a node does not write to another user's home or load their cache", async () => {
+    const { home, startAndKill } = createHome();
+    expect(await startAndKill(NODE, { OTHER_OWNER: 'statSync' })).toContain(`${home} belongs to another user`);
     expect(readdirSync(home)).toEqual([]);
-    chownSync(home, 0, 0);
     await startAndKill();
-    for (const path of files()) chownSync(path, OTHER_USER, OTHER_USER);
-    expect(await startAndKill()).not.toContain('cache hit');
+    expect(await startAndKill()).toContain('cache hit');
+    expect(await startAndKill(NODE, { OTHER_OWNER: 'fstatSync' })).not.toContain('cache hit');
   });
 
   test.for(['', '/dev/null', '/proc'])('a node starts without a cache if HOME is "%s"', async (HOME) => {
