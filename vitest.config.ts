@@ -15,6 +15,10 @@ const mutant = process.env['PEERSTER_MUTANT'];
 // Property-based tests, and networks that tests create without a seed, use this seed.
 process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 
+// Plain gRPC channels and curl would send loopback calls to `http_proxy`. The proxy stays set for package downloads.
+const directHosts = process.env['no_proxy'] || process.env['NO_PROXY'];
+process.env['no_proxy'] = [directHosts, 'localhost', '127.0.0.1', '0.0.0.0'].filter(Boolean).join();
+
 const END_TO_END_TESTS = ['test/e2e/**/*.test.ts', 'test/clients/live/**/*.test.ts'];
 const SMOKE_TESTS = [
   'test/e2e/{node-client,node-process}.test.ts',

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -16,6 +17,9 @@ from peerster.testing import StartNetwork
 pytest_plugins = ["pytester"]
 
 ATTACHED_NODES = 10
+
+# Plain gRPC channels would send loopback calls to `http_proxy`.
+os.environ["no_grpc_proxy"] = "localhost,127.0.0.1"  # noqa: SIM112
 
 
 @pytest.fixture(scope="session")

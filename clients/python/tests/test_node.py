@@ -112,7 +112,7 @@ def test_download_without_a_source_is_rejected(alice: Node) -> None:
 
 def test_http_proxy_variable_is_ignored(monkeypatch: pytest.MonkeyPatch, alice: Node) -> None:
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
-    for exception in ("no_proxy", "NO_PROXY"):
+    for exception in ("no_grpc_proxy", "no_proxy", "NO_PROXY"):
         monkeypatch.delenv(exception, raising=False)
     assert Node(alice.address).info().name == "alice"
     assert asyncio.run(name_of(alice.address)) == "alice"
