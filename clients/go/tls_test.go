@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -67,6 +68,9 @@ func expectSendError(t *testing.T, address, reason, substring string, options ..
 }
 
 func testCertificateFiles(t *testing.T, s servers) {
+	if runtime.GOOS != "linux" {
+		t.Skip("binding to 127.0.0.2 requires Linux")
+	}
 	files := copyFiles(t, s.directory, clientFiles...)
 	for _, address := range []string{s.alice.Address(), startProxyAt(t, "127.0.0.2", s.alice.Address()).address()} {
 		if info := must(connect(t, address, peerster.WithTLS(files)).Info(testContext(t)))(t); info.Name != "alice" {

@@ -3,7 +3,8 @@
 //   node scripts/check/summary.mjs [--skipped=STEP]... [--ignore-tag=TAG]... DIRECTORY STEP...
 //
 // DIRECTORY contains STEP.passed if the step succeeded, and STEP.json (Vitest) or STEP.xml (JUnit) if it ran tests. A
-// step whose name does not start with `test-` counts as one test. If CI is set, skipped tests count as failures.
+// step whose name does not start with `test-` counts as one test. If CI is set, skipped tests count as failures,
+// except for the tests that require Linux on another system.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -38,14 +39,15 @@ for (const reason of new Set(skipped.map((result) => result.reason))) {
   if (names.length > MAX_LISTED_SKIPS) console.log(`        and ${names.length - MAX_LISTED_SKIPS} more`);
 }
 for (const language of findMissingLanguages()) console.log(checkTool(language));
-const forbiddenSkips = process.env.CI ? skipped.splice(0).length : 0;
+const forbiddenSkips = process.env.CI ? skipped.filter(({ reason }) => reason !== 'Linux is required.').length : 0;
 if (forbiddenSkips > 0) console.log('Skipped tests count as failures because CI is set.');
 for (const { name } of failed) console.log(`FAIL  ${name}`);
 if (failed.some(({ name }) => !name.startsWith('make ')))
   console.log(`The tests ran with PEERSTER_DEFAULT_SEED=${process.env.PEERSTER_DEFAULT_SEED}.`);
 
 const failures = failed.length + forbiddenSkips;
-const totals = `${passed.length} passed, ${failures} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`;
+const allowedSkips = skipped.length - forbiddenSkips;
+const totals = `${passed.length} passed, ${failures} failed${allowedSkips > 0 ? `, ${allowedSkips} skipped` : ''}`;
 console.log(totals);
 writeFileSync(join(directory, 'totals'), `${totals}\n`);
 process.exitCode = failures > 0 ? 1 : 0;

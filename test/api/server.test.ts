@@ -11,6 +11,7 @@ import { PeersterError } from '../../src/core/protocol/errors.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { HealthDefinition } from '../../src/gen/grpc/health/v1/health.js';
 import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
+import { requires } from '../support/requires.js';
 import { FakeControl } from './fake-control.js';
 import { callError, startTestServer, stepReader } from './test-server.js';
 
@@ -46,12 +47,14 @@ test('the server rejects a call that is addressed to another node', async () => 
   expect(control.query((node) => node.nextId('ann'))).toBe(1);
 });
 
-test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])(
-  'the server binds to the loopback address %s without --insecure',
-  async (host) => {
+for (const [hosts, options] of [
+  [['127.0.0.1', 'localhost'], {}],
+  [['127.1.2.3'], requires('linux')],
+  [['::1', '[::1]'], requires('ipv6')],
+] as const)
+  test.for(hosts)('the server binds to the loopback address %s without --insecure', options, async (host) => {
     expect(await failure(host)).toBeUndefined();
-  },
-);
+  });
 
 test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org', '::ffff:192.0.2.1'])(
   'the server refuses to bind to %s without --insecure',

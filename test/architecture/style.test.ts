@@ -34,6 +34,10 @@ describe('coding conventions', () => {
     expect(findMatches(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
   });
 
+  test('conditional tests use requires(), which reports the reason for a skip', () => {
+    expect(findMatches(TESTS, /\.(runIf|skipIf)\(/g)).toEqual([]);
+  });
+
   test('source files contain no TODO, FIXME or XXX markers', () => {
     expect(SOURCES.filter(({ text }) => /\b(TODO|FIXME|XXX)\b/.test(text)).map(({ path }) => path)).toEqual([]);
   });

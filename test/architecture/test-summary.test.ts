@@ -113,4 +113,14 @@ describe('the test summary', () => {
     expect(local.stdout).toContain('Go is not available. Install it with');
     expect(summarize(args, files, 'true')).toMatchObject({ status: 1, totals: '0 passed, 3 failed' });
   });
+
+  test('the summary lets CI skip a test that requires Linux', { tags: ['slow'] }, () => {
+    const report = vitestReport('passed', {
+      title: 'a',
+      status: 'skipped',
+      meta: { skipReason: 'Linux is required.' },
+    });
+    const summary = summarize(['test-a'], { 'test-a.passed': '', 'test-a.json': report }, 'true');
+    expect(summary).toMatchObject({ status: 0, totals: '0 passed, 0 failed, 1 skipped' });
+  });
 });

@@ -168,7 +168,8 @@ describe('peerster log', () => {
           /^Verified the backup's checksums for 5 files\..* 1 to 3 .*The log is intact: 3 messages from 1 origin/s,
         ),
       ]);
-      expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
+      const checker = process.platform === 'darwin' ? 'shasum' : 'sha256sum';
+      expect(execFileSync(checker, ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
         'log/00000001.segment: OK\nlog/00000001.index: OK\ntls/ca.pem: OK\ntls/ca-key.pem: OK\nFORMAT_VERSION: OK\n',
       );
       expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);

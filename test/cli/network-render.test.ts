@@ -118,7 +118,7 @@ test('the generated forward.sh script keeps running while the cluster is unreach
   const kubectl = `#!/bin/sh
 [ "$1" = get ] || exit 1
 echo >> '${lab}/asked'
-case $(wc -l < '${lab}/asked') in [1-3]) echo 'connection refused' >&2; exit 1 ;; [4-6]) echo service/ring ;; esac
+case $(grep -c '' '${lab}/asked') in [1-3]) echo 'connection refused' >&2; exit 1 ;; [4-6]) echo service/ring ;; esac
 `;
   writeFileSync(join(lab, 'kubectl'), kubectl, { mode: 0o755 });
   const { status } = spawnSync('sh', ['forward.sh'], {

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import fs, { readFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 
@@ -191,8 +192,19 @@ describe('peerster network run', () => {
   });
 
   test("network run includes the report's file name in the error if the disk is full", async () => {
-    const { status, io } = await network('run', file('full.yaml', PASSING_NETWORK), '--junit', '/dev/full');
-    expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot write /dev/full: ENOSPC')]);
+    const report = join(directory, 'full.xml');
+    const { writeFileSync } = fs;
+    const write = vi.spyOn(fs, 'writeFileSync').mockImplementation((path, text, options) => {
+      if (path === report && text !== '') throw new Error('ENOSPC');
+      writeFileSync(path, text, options);
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      write.mockRestore();
+      syncBuiltinESMExports();
+    });
+    const { status, io } = await network('run', file('full.yaml', PASSING_NETWORK), '--junit', report);
+    expect([status, io.stderr]).toEqual([1, expect.stringContaining(`cannot write ${report}: ENOSPC`)]);
   });
 
   test('--digest prints the same digest for the same seed, with or without --invariants', {

@@ -12,6 +12,7 @@ import { API_REGISTRY } from '../../src/api/registry.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { connectWith, makeTokenFile } from '../api/access/secure-server.js';
 import { stepReader } from '../api/test-server.js';
+import { requires } from '../support/requires.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -105,7 +106,7 @@ test('a public method charges each of many empty messages against its size limit
 });
 
 // Only Linux lists the file descriptors of another process.
-test.runIf(existsSync('/proc/self/fd'))('the connection limit closes sockets left half-open after GOAWAY', async () => {
+test('the connection limit closes sockets left half-open after GOAWAY', requires('linux'), async () => {
   const { node } = await start();
   const countFiles = (): number => readdirSync(`/proc/${node.child.pid}/fd`).length;
   const before = countFiles();

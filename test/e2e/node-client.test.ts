@@ -1,7 +1,8 @@
 // Tests the commands that call a running node, such as `peerster send`, `messages`, `watch` and `call`.
 
 import { createSocket } from 'node:dgram';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Node } from '../../clients/typescript/src/index.js';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { newDirectory } from '../support/test-directory.js';
@@ -116,17 +117,31 @@ describe('node client commands', () => {
     expect(json.errorLines).toEqual(['peerster search: stopped after 1 full match because no more nodes replied']);
   });
 
-  test('commands exit with status 1 and a one-line error on a full disk, and download tolerates a closed pipe', async () => {
+  test('the commands and the TypeScript client ignore http_proxy', async () => {
+    const { uiAddress } = (await programs.localNode()).info;
+    vi.stubEnv('http_proxy', 'http://127.0.0.1:9');
+    vi.stubEnv('no_proxy', undefined);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(await runCommand('send', 'one', '-a', uiAddress)).toMatchObject({ status: 0 });
+    expect(await runCommand('client', `-UIPort=${uiAddress.split(':')[1]}`, '-msg=two')).toMatchObject({ status: 0 });
+    await using node = Node.connect(uiAddress);
+    expect(await node.info()).toMatchObject({ uiAddress });
+  });
+
+  test('commands exit with status 1 and a one-line error if a write fails, and download tolerates a closed pipe', async () => {
     const { info } = await programs.localNode('-peers=127.0.0.1:9');
     const at = `-a ${info.uiAddress}`;
+    const OUTPUT = `${newDirectory()}/output`;
     const shell = async (command: string) => {
-      const program = programs.run('sh', ['-c', command.replaceAll('peerster', `"${process.execPath}" "${PROGRAM}"`)]);
+      const program = programs.run('sh', ['-c', command.replaceAll('peerster', `"${process.execPath}" "${PROGRAM}"`)], {
+        OUTPUT,
+      });
       return { status: await program.exited, lines: program.lines, errorLines: program.errorLines };
     };
     for (const command of ['help', 'decode 1a021200', `peers ${at}`, `call GetNode ${at}`])
-      expect(await shell(`peerster ${command} >/dev/full`)).toMatchObject({
+      expect(await shell(`ulimit -f 0; peerster ${command} >"$OUTPUT"`)).toMatchObject({
         status: 1,
-        errorLines: [expect.stringContaining('no space left')],
+        errorLines: [expect.stringContaining('file too large')],
       });
 
     const { lines } = await shell(`head -c 1000000 /dev/zero | peerster share - --as zeros ${at}`);
@@ -134,8 +149,8 @@ describe('node client commands', () => {
     expect((await shell(`${download} - | head -c 1 >/dev/null`)).errorLines).toEqual([
       expect.stringContaining('downloaded '),
     ]);
-    expect((await shell(`${download} /dev/full`)).errorLines).toEqual([
-      expect.stringContaining('cannot write /dev/full: ENOSPC'),
+    expect((await shell(`ulimit -f 0; ${download} "$OUTPUT"`)).errorLines).toEqual([
+      expect.stringContaining(`cannot write ${OUTPUT}: EFBIG`),
     ]);
   });
 

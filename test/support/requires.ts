@@ -1,6 +1,7 @@
 // Skips tests whose prerequisites are missing and records why, so that `make test` can print one line per reason.
 import { spawnSync } from 'node:child_process';
 import { checkTool, describeMissingTool, type Tool } from '../../scripts/lib/tools.mjs';
+import { listInterfaces } from '../../src/node/udp/addresses/interfaces.js';
 import { sandboxUnavailableReason } from '../../src/testbed/supervisor/isolated-run.js';
 import { findInstalledGrpcurl } from '../e2e/tools.js';
 
@@ -11,7 +12,7 @@ declare module 'vitest' {
   }
 }
 
-type Prerequisite = Tool | 'linux' | 'sandbox' | 'grpcurl';
+type Prerequisite = Tool | 'linux' | 'ipv6' | 'sandbox' | 'grpcurl';
 
 const skipReasonCache = new Map<Prerequisite, string | undefined>();
 
@@ -38,6 +39,10 @@ function findSkipReason(prerequisite: Prerequisite): string | undefined {
 
 function probe(prerequisite: Prerequisite): string | undefined {
   if (prerequisite === 'linux') return process.platform === 'linux' ? undefined : 'Linux is required.';
+  if (prerequisite === 'ipv6') {
+    const addresses = Object.values(listInterfaces()).flat();
+    return addresses.some((entry) => entry?.address === '::1') ? undefined : 'The IPv6 loopback address is required.';
+  }
   if (prerequisite === 'grpcurl') return findInstalledGrpcurl() === undefined ? findSkipReason('go') : undefined;
   if (prerequisite !== 'sandbox') return checkTool(prerequisite);
   if (!isAvailable('linux')) return findSkipReason('linux');

@@ -20,6 +20,7 @@ def test_failure_report_includes_the_output_of_the_last_call(peerster_node: Star
 def test_failed_test_reports_node_output_and_stops_its_nodes(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import os
+        import pytest
 
         PIDS = []
 
@@ -30,7 +31,8 @@ def test_failed_test_reports_node_output_and_stops_its_nodes(pytester: pytest.Py
             assert False
 
         def test_processes_are_gone():
-            assert not os.path.exists(f"/proc/{PIDS[0]}")
+            with pytest.raises(ProcessLookupError):
+                os.kill(PIDS[0], 0)
     """)
     result = pytester.runpytest_inprocess("--peerster-seed", "7")
     result.stdout.fnmatch_lines(

@@ -30,7 +30,8 @@ def test_interrupted_start_leaves_no_process(tmp_path: Path) -> None:
     program.write_text(f"#!/bin/sh\necho $$ > {tmp_path}/new && mv {tmp_path}/new {tmp_path}/pid\nsleep 60\n")
     program.chmod(0o700)
     asyncio.run(interrupt(aio.Node.start(program_path=str(program)), tmp_path / "pid"))
-    assert not os.path.exists(f"/proc/{(tmp_path / 'pid').read_text().strip()}")
+    with pytest.raises(ProcessLookupError):
+        os.kill(int((tmp_path / "pid").read_text()), 0)
 
 
 @pytest.mark.parametrize("missing", ["/nowhere/dist/peerster.cjs", "no-such-program"])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -122,6 +123,7 @@ def test_suite_leaves_no_download_directory_or_process(
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="Linux is required.")
 def test_report_omits_the_server_output_of_earlier_tests(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network, peerster_seed):

@@ -22,6 +22,7 @@ EXIT_TIMEOUT_SECONDS = 5.0
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="Linux is required.")
 def test_killed_harness_leaves_no_processes() -> None:
     mark = str(os.getpid())
     env = {**os.environ, "TEST_MARK": mark}

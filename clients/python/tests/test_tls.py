@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -58,6 +59,7 @@ def send_error(address: str, **options: str | Path) -> PeersterError:
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="Linux is required.")
 def test_client_files_work_at_an_address_that_is_not_in_the_certificate(servers: Servers, tmp_path: Path) -> None:
     node, directory = servers.alice, servers.directory
     files = copy(directory, tmp_path / "files")

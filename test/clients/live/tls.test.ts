@@ -10,6 +10,7 @@ import { Network } from '../../../clients/typescript/src/network.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
 import { ROOT } from '../../architecture/sources.js';
+import { requires } from '../../support/requires.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
 /** The files that a client needs from the server's `-tls` directory. */
@@ -65,15 +66,19 @@ async function sendTo(server: string, options: ConnectOptions): Promise<unknown>
   return await node.send('hello');
 }
 
-test('a client with a copy of the certificates can connect, even to an address that the server certificate does not list', async () => {
-  const tls = copy(directory, 'three');
-  const tunnel = new TcpProxy(address);
-  cleanups.push(() => tunnel.close());
-  for (const at of [address, await tunnel.start('127.0.0.2')]) {
-    await using node = Node.connect(at, { tls });
-    expect((await node.info()).name).toBe('alice');
-  }
-});
+test(
+  'a client with a copy of the certificates can connect, even to an address that the server certificate does not list',
+  requires('linux'),
+  async () => {
+    const tls = copy(directory, 'three');
+    const tunnel = new TcpProxy(address);
+    cleanups.push(() => tunnel.close());
+    for (const at of [address, await tunnel.start('127.0.0.2')]) {
+      await using node = Node.connect(at, { tls });
+      expect((await node.info()).name).toBe('alice');
+    }
+  },
+);
 
 test('the client reads its credentials from environment variables unless options override them', async () => {
   try {

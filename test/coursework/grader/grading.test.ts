@@ -17,6 +17,7 @@ import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/r
 import { MachineMonitor } from '../../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
 import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
+import { requires } from '../../support/requires.js';
 import { gradedRun, IDLE_MACHINE, submissionResult } from '../../support/submission-result.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
@@ -213,16 +214,25 @@ test('hashGradingInputs depends on the files, networks, commands and grader, but
   expect(await hashGradingInputs(submissionIn(copy), conditions)).not.toBe(fingerprint);
 });
 
-test('fingerprinting and copying a submission tolerate a file name that is not valid UTF-8', async () => {
-  const directory = dirname(write('latin/main.go', 'package main'));
-  writeFileSync(Buffer.concat([Buffer.from(join(directory, 'r')), Buffer.from([0xe9])]), '');
-  const conditions = { grading: parseGradingFile(defaultGradingFile(), '', () => ''), isSandboxed: true, program: 'p' };
-  expect(await hashGradingInputs({ name: 'ann', path: directory, directory, problem: undefined }, conditions)).toMatch(
-    /^\w+$/,
-  );
-  await copyDirectory(directory, join(root, 'copied'));
-  expect(readdirSync(join(root, 'copied'))).toEqual(['main.go']);
-});
+// macOS cannot create such a file.
+test(
+  'fingerprinting and copying a submission tolerate a file name that is not valid UTF-8',
+  requires('linux'),
+  async () => {
+    const directory = dirname(write('latin/main.go', 'package main'));
+    writeFileSync(Buffer.concat([Buffer.from(join(directory, 'r')), Buffer.from([0xe9])]), '');
+    const conditions = {
+      grading: parseGradingFile(defaultGradingFile(), '', () => ''),
+      isSandboxed: true,
+      program: 'p',
+    };
+    expect(
+      await hashGradingInputs({ name: 'ann', path: directory, directory, problem: undefined }, conditions),
+    ).toMatch(/^\w+$/);
+    await copyDirectory(directory, join(root, 'copied'));
+    expect(readdirSync(join(root, 'copied'))).toEqual(['main.go']);
+  },
+);
 
 test('mergeObservations replaces the results of networks that were run again and keeps the other results', () => {
   const network = (name: string, outcome: Outcome) => ({ name, runs: [gradedRun(outcome)] });

@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
@@ -50,14 +50,20 @@ describe('LineWriter on a file', () => {
   });
 
   test('LineWriter drops and counts lines when the disk is full, and reports each loss', () => {
-    const full = openSync('/dev/full', 'w');
+    const write = vi.spyOn(fs, 'writeSync').mockImplementation(() => {
+      throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      write.mockRestore();
+      syncBuiltinESMExports();
+    });
     const reasons: string[] = [];
-    const writer = new LineWriter(full, (lines, reason) => reasons.push(`${lines}: ${reason}`));
+    const writer = new LineWriter(fd, (lines, reason) => reasons.push(`${lines}: ${reason}`));
     writer.write('lost\n');
     writer.close();
     writer.write('lost\ntoo\n');
     writer.close();
-    closeSync(full);
     expect(writer.droppedLines).toBe(3);
     expect(reasons).toEqual(['1: the disk is full', '2: the disk is full']);
   });

@@ -1,21 +1,23 @@
 // Tests that all spellings of an address yield the same peer.
 
-import { networkInterfaces } from 'node:os';
-import { expect, test } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import os, { type NetworkInterfaceInfo } from 'node:os';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { AddressBook } from '../../../src/node/udp/addresses/address-book.js';
 
-/** The interfaces of this machine that have a link-local address. */
-const links = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) => {
-  const index = addresses.find(({ scopeid = 0 }) => scopeid > 0)?.scopeid;
-  return index === undefined ? [] : [{ name, index }];
-});
-
-test.runIf(links.length > 0 && process.platform !== 'win32')('parseAddress names the zone as a socket does', () => {
-  for (const { name, index } of links)
-    expect(parseAddress(`[fe80::1%${index}]:5000`, 'peer').host).toBe(`fe80::1%${name}`);
-  const onlyZone = links.length === 1 ? `%${links[0]?.name}` : '';
-  expect(parseAddress('[FE80:0::1]:5000', 'peer').host).toBe(`fe80::1${onlyZone}`);
+test('parseAddress names the zone as a socket does', () => {
+  const link = (scopeid: number) => [{ scopeid } as NetworkInterfaceInfo];
+  const interfaces = vi.spyOn(os, 'networkInterfaces').mockReturnValue({ lo: link(0), eth0: link(2), eth1: link(3) });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    interfaces.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(parseAddress('[fe80::1%3]:5000', 'peer').host).toBe('fe80::1%eth1');
+  expect(parseAddress('[FE80:0::1]:5000', 'peer').host).toBe('fe80::1');
+  interfaces.mockReturnValue({ lo: link(0), eth0: link(2) });
+  expect(parseAddress('[FE80:0::1]:5000', 'peer').host).toBe('fe80::1%eth0');
 });
 
 test.each([

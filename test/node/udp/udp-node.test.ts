@@ -14,6 +14,7 @@ import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/te
 import { seededBytes } from '../../support/bytes.js';
 import { captureAsyncError, captureError } from '../../support/capture-error.js';
 import { entryAt } from '../../support/messages.js';
+import { requires } from '../../support/requires.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {
@@ -30,21 +31,29 @@ const peersOf = (node: UdpNode): string[] =>
   node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
 
 describe('UdpNode', () => {
-  test.each(['[::1]:0', '[::]:0'])('UdpNode gossips over IPv6 when bound to %s', async (gossipAddress) => {
-    const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
-    const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
-    await publish(b, 'hello');
-    await waitForMessages(a, 1);
-    expect(textsOf(a)).toEqual(['hello']);
-  });
+  test.each(['[::1]:0', '[::]:0'])(
+    'UdpNode gossips over IPv6 when bound to %s',
+    requires('ipv6'),
+    async (gossipAddress) => {
+      const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
+      const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
+      await publish(b, 'hello');
+      await waitForMessages(a, 1);
+      expect(textsOf(a)).toEqual(['hello']);
+    },
+  );
 
-  test('UdpNode gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4', async () => {
-    const a = await startUdpNode('A');
-    const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
-    await publish(a, 'hello');
-    await waitForMessages(b, 1);
-    expect(peersOf(b)).toEqual([a.info.gossipAddress]);
-  });
+  test(
+    'UdpNode gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4',
+    requires('ipv6'),
+    async () => {
+      const a = await startUdpNode('A');
+      const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
+      await publish(a, 'hello');
+      await waitForMessages(b, 1);
+      expect(peersOf(b)).toEqual([a.info.gossipAddress]);
+    },
+  );
 
   test('a custom strategy can connect to IP addresses that other nodes send, but not to host names or wildcard addresses', async () => {
     const peersByNode = new Map<string, string[]>();
@@ -160,14 +169,16 @@ describe('UdpNode', () => {
     expect(calls).toBe(before);
   });
 
+  test('UdpNode rejects an IPv4 peer if it is bound to an IPv6 address', requires('ipv6'), async () => {
+    const error = await captureAsyncError(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }));
+    expect(error.message).toContain('IPv6 only');
+  });
+
   test('UdpNode rejects an invalid name, address or setting with the matching error code', async () => {
     expect((await captureAsyncError(startUdpNode(''))).code).toBe('INVALID_NAME');
     expect((await captureAsyncError(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
     expect((await captureAsyncError(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
     expect((await captureAsyncError(startUdpNode('A', { peers: ['[::1]:5000'] }))).message).toContain('IPv4 only');
-    expect(
-      (await captureAsyncError(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message,
-    ).toContain('IPv6 only');
     expect((await captureAsyncError(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 

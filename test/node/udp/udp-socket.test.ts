@@ -11,6 +11,7 @@ import {
   UdpSocket,
 } from '../../../src/node/udp/udp-socket.js';
 import { captureError } from '../../support/capture-error.js';
+import { requires } from '../../support/requires.js';
 
 function socketAt(address: string, report: (message: string) => void = () => {}): UdpSocket {
   const socket = UdpSocket.open(parseAddress(address, 'bind'), (_level, message) => report(message));
@@ -22,17 +23,18 @@ const peerOf = (socket: UdpSocket): UdpPeer =>
   new UdpPeer(socket.address.host, socket.address.port, socket.address.host, false);
 
 describe('UdpSocket', () => {
-  test.each(['127.0.0.1:0', '[::1]:0'])(
-    'UdpSocket reports the assigned port and receives datagrams when bound to %s',
-    async (address) => {
+  for (const [address, options] of [
+    ['127.0.0.1:0', {}],
+    ['[::1]:0', requires('ipv6')],
+  ] as const)
+    test(`UdpSocket reports the assigned port and receives datagrams when bound to ${address}`, options, async () => {
       const [from, to] = [socketAt(address), socketAt(address)];
       expect(to.address.port).toBeGreaterThan(0);
       const arrived = new Promise((resolve) => to.receive((bytes, host, port) => resolve([[...bytes], host, port])));
       from.send(new Uint8Array([1, 2, 3]), peerOf(to));
       expect(await arrived).toEqual([[1, 2, 3], from.address.host, from.address.port]);
       expect(from.sendErrorCount).toBe(0);
-    },
-  );
+    });
 
   test('UdpSocket sends a datagram synchronously when the send queue is empty', async () => {
     const [from, to] = [socketAt('127.0.0.1:0'), socketAt('127.0.0.1:0')];
@@ -57,8 +59,9 @@ describe('UdpSocket', () => {
     expect(error.message).toContain('the address is not assigned to this machine');
   });
 
-  test.runIf(process.platform === 'linux')(
+  test(
     'a wildcard UdpSocket sends from the advertised address until the peer contacts another address',
+    requires('linux'),
     async () => {
       const [node, peer] = [socketAt('0.0.0.0:0'), socketAt('127.0.0.1:0')];
       const { port } = node.address;
