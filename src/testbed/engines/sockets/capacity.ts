@@ -1,8 +1,8 @@
 // A preflight check that this machine has enough ports, file descriptors and memory for a network on real sockets.
 
-import { freemem } from 'node:os';
 import { invalidSetting } from '../../../core/protocol/errors.js';
 import { readProcFile } from '../../../node/proc-file.js';
+import { availableMemory } from '../../../node/process-memory.js';
 import { formatNumber } from '../../../text/format.js';
 import { countLinks, type Links } from '../../scenario/topology/links.js';
 
@@ -12,7 +12,7 @@ interface SystemLimits {
   readonly descriptors: number;
   /** Number of ephemeral UDP ports. */
   readonly ports: number;
-  /** Free memory, in bytes. */
+  /** Available memory, in bytes. */
   readonly memory: number;
 }
 
@@ -26,7 +26,7 @@ export function readSystemLimits(): SystemLimits {
   return {
     descriptors: limit === undefined ? Number.POSITIVE_INFINITY : Number(limit),
     ports: Number(last) - Number(first) + 1,
-    memory: freemem(),
+    memory: availableMemory(),
   };
 }
 
