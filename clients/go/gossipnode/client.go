@@ -21,6 +21,7 @@ func sendCommand(command Command, uiPort int) error {
 		return err
 	}
 	defer connection.Close()
+	_ = connection.(*net.UDPConn).SetWriteBuffer(sendBufferBytes)
 	response := make([]byte, 65536)
 	_ = connection.SetDeadline(time.Now().Add(responseTimeout))
 	_, err = connection.Write(encode(&command))

@@ -12,6 +12,10 @@ import (
 // receiveBufferBytes is the requested socket receive buffer size. The operating system may grant less.
 const receiveBufferBytes = 1 << 22
 
+// sendBufferBytes is the requested socket send buffer size, which is close to Linux's default. On macOS, a datagram must
+// fit in this buffer, which has 9,216 bytes by default.
+const sendBufferBytes = 1 << 18
+
 // socketRunner runs a node with one UDP socket for gossip and one for client commands. Datagrams and timers are queued
 // as tasks that a single goroutine runs.
 type socketRunner struct {
@@ -38,6 +42,7 @@ func openSocket(address, flag string) (*net.UDPConn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose another address with %s", err, flag)
 	}
+	_ = socket.SetWriteBuffer(sendBufferBytes)
 	_ = socket.SetReadBuffer(receiveBufferBytes) // Some systems reject a large size instead of capping it.
 	return socket, nil
 }

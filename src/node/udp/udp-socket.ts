@@ -95,11 +95,7 @@ export class UdpSocket {
   }
 
   private listenOn(socket: Socket): Socket {
-    try {
-      socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
-    } catch {
-      // Some systems reject a large size instead of capping it. The default size is good enough.
-    }
+    enlargeBuffers(socket);
     socket.on('error', (error) => this.onError(error));
     return socket.on('message', (bytes, { address, port }) => {
       this.sources?.onDatagram(socket, address, port);
@@ -153,9 +149,10 @@ export class UdpSocket {
     // Linux reports twice the granted size to account for its bookkeeping overhead.
     const granted = this.socket.getRecvBufferSize() / (process.platform === 'linux' ? 2 : 1);
     if (granted >= RECEIVE_BUFFER_BYTES) return;
+    const advice = process.platform === 'linux' ? '; see net.core.rmem_max' : '';
     this.report(
       'info',
-      `the operating system limited the UDP receive buffer to ${granted} bytes (requested: ${RECEIVE_BUFFER_BYTES}); see net.core.rmem_max`,
+      `the operating system limited the UDP receive buffer to ${granted} bytes (requested: ${RECEIVE_BUFFER_BYTES})${advice}`,
       {
         granted,
       },
@@ -168,10 +165,22 @@ export class UdpSocket {
  * grant less.
  */
 export const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
+/** Minimum size of the send buffer. On macOS, a datagram must fit in this buffer, which has 9,216 bytes by default. */
+const MIN_SEND_BUFFER_BYTES = 65_536;
 /** Interval between checks for added or removed local addresses. */
 const INTERFACE_SCAN_INTERVAL_MS = 5_000;
 /** Minimum interval between warnings about failed sends. */
 const REPORT_INTERVAL_MS = 10_000;
+
+/** Lets a bound socket send datagrams of any size and receive bursts. */
+export function enlargeBuffers(socket: Socket): void {
+  try {
+    socket.setSendBufferSize(Math.max(socket.getSendBufferSize(), MIN_SEND_BUFFER_BYTES));
+    socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+  } catch {
+    // Some systems reject a large receive buffer instead of capping it. The default size is good enough.
+  }
+}
 
 /** A received datagram and its source address. */
 export interface ReceivedDatagram {

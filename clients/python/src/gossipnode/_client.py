@@ -6,6 +6,7 @@ import socket
 import sys
 
 from ._codec import encode
+from ._sockets import SEND_BUFFER_BYTES
 from .command import Command
 
 REPLY_TIMEOUT_SECONDS = 3
@@ -15,6 +16,7 @@ REPLY_TIMEOUT_SECONDS = 3
 def send_command(command: Command, ui_port: int) -> None:
     """Sends a command to the node on ``ui_port``. Exits with an error message if the node rejects the command."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as connection:
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
         connection.settimeout(REPLY_TIMEOUT_SECONDS)
         connection.connect(("127.0.0.1", ui_port))
         try:

@@ -16,6 +16,9 @@ from .node import Node, RefusedError
 RECEIVE_BUFFER_BYTES = 1 << 22
 """Requested size of the socket receive buffer. The operating system may grant less."""
 
+SEND_BUFFER_BYTES = 1 << 18
+"""Requested size of the send buffer. On macOS, a datagram must fit in this buffer, which has 9,216 bytes by default."""
+
 
 class SocketHost(Host):
     """A single-threaded event loop that dispatches datagrams and timers to a node."""
@@ -83,6 +86,7 @@ def open_socket(address: str, flag: str) -> socket.socket:
     """Binds a UDP socket. Exits the program if the address is unavailable."""
     opened = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     with contextlib.suppress(OSError):  # Some systems reject a large size instead of capping it.
+        opened.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
         opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
     try:
         opened.bind(parse_address(address))

@@ -2,6 +2,7 @@
 // loopback interface.
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
+import { enlargeBuffers } from '../../../node/udp/udp-socket.js';
 import { EventLoopLag } from '../../../testbed/checker/machine/machine-monitor.js';
 import { arePortsFree, ExternalPrograms, launchOptionsFor } from '../../../testbed/external/build/external-programs.js';
 import { isPortOpen } from '../../../testbed/external/open-ports.js';
@@ -59,6 +60,7 @@ async function openSocket(): Promise<Socket> {
   const socket = createSocket('udp4').on('error', () => {});
   socket.bind(0, '127.0.0.1');
   await once(socket, 'listening');
+  enlargeBuffers(socket);
   return socket;
 }
 
