@@ -14,7 +14,7 @@ import type { Command, Io } from './io.js';
 
 const EXAMPLES = `
 Examples:
-  source <(peerster completion bash)      # in ~/.bashrc
+  eval "$(peerster completion bash)"      # in ~/.bashrc
   source <(peerster completion zsh)       # in ~/.zshrc, after compinit
   peerster completion fish | source       # in ~/.config/fish/config.fish
 
@@ -57,9 +57,12 @@ _peerster() {
   local line=${'$'}{COMP_LINE:0:COMP_POINT}
   local word=${'$'}{line##*[[:space:]]}
   local before=${'$'}{word%"${'$'}{word##*[=:]}"}
-  local IFS=$'\n'
-  COMPREPLY=($(peerster completion bash --line "$line" 2>/dev/null </dev/null))
-  COMPREPLY=("${'$'}{COMPREPLY[@]#"$before"}")
+  local IFS=$'\n' candidate
+  COMPREPLY=()
+  # Use a loop, because bash 3.2 joins the elements if it strips a prefix from a whole array.
+  for candidate in $(peerster completion bash --line "$line" 2>/dev/null </dev/null); do
+    COMPREPLY[${'$'}{#COMPREPLY[@]}]=${'$'}{candidate#"$before"}
+  done
 }
 complete -o bashdefault -o default -F _peerster peerster
 `;
