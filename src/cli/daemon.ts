@@ -62,8 +62,7 @@ export class Daemon {
     this.deadline ??= setTimeout(() => {
       const message = `shutdown did not finish within ${timeout / 1_000} s; exiting anyway`;
       this.err.write(`${this.format('error', message, {})}\n`);
-      this.close();
-      process.exit(1);
+      void this.close().then(() => process.exit(1));
     }, timeout).unref();
   };
 
@@ -72,15 +71,15 @@ export class Daemon {
    *
    * @param stoppedAt Value of `performance.now()` from which the time limit is measured.
    */
-  close(stoppedAt = performance.now()): void {
+  async close(stoppedAt = performance.now()): Promise<void> {
     this.stop.removeEventListener('abort', this.beginShutdown);
     clearTimeout(this.deadline);
-    const drain = (writer: LineWriter): void =>
+    const drain = (writer: LineWriter): Promise<void> =>
       writer.close(stoppedAt + DRAIN_TIMEOUT_MS - performance.now(), STALLED_TIMEOUT_MS);
-    drain(this.out);
+    await drain(this.out);
     const lines = this.limits.countOf('queuedOutputBytes') + this.out.queuedLines;
     if (lines > 0) this.warn('some lines of output could not be written', { lines });
-    drain(this.err);
+    await drain(this.err);
   }
 
   private warn(message: string, fields: LogFields = {}): void {
@@ -103,6 +102,6 @@ export async function runAsDaemon(
   try {
     await run(redirected, daemon);
   } finally {
-    daemon.close();
+    await daemon.close();
   }
 }

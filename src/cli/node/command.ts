@@ -69,7 +69,7 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
     throw new ExitError(error instanceof UsageError ? 2 : 1);
   } finally {
     await logger.flush();
-    daemon.close(stopRequestedAt);
+    await daemon.close(stopRequestedAt);
   }
 }
 

@@ -10,9 +10,9 @@ export function logProcessErrorsAsJson(node: string | undefined, writer: LineWri
   const log = (level: LogLevel, { message, stack }: Error): void =>
     writer.write(`${formatJsonLine({ node, level, message }, { cause: stack })}\n`);
   process.removeAllListeners('warning').on('warning', (warning) => log('warn', warning));
-  process.removeAllListeners('uncaughtException').on('uncaughtException', (error) => {
-    log('error', error);
-    writer.close();
-    process.exit(1);
+  process.removeAllListeners('uncaughtException').on('uncaughtException', (exception) => {
+    log('error', exception);
+    void writer.close().then(() => process.exit(1));
+    if (writer.queuedLines === 0) process.exit(1); // Run no further callbacks unless a write is still pending.
   });
 }

@@ -1,5 +1,7 @@
 // Buffered output for standard output and standard error. A slow or absent reader must not stall the node, so output
 // for a full pipe or a halted terminal is queued up to a limit and then dropped.
+//
+// Windows has no non-blocking writes. A pipe is written in the background there, and a halted console still blocks.
 
 import { fstatSync, writeSync } from 'node:fs';
 import { LIMITS } from '../../core/protocol/limits.js';
@@ -19,6 +21,10 @@ export class LineWriter {
   private isBroken = false;
   /** The standard stream of the file descriptor, if writing to the file descriptor could block. */
   private readonly stream: NodeJS.WriteStream | undefined;
+  /** The standard stream of the file descriptor, if it is a pipe on Windows. */
+  private readonly windowsPipe: NodeJS.WriteStream | undefined;
+  /** Whether the first queued buffer is being written to `windowsPipe`. */
+  private isWriting = false;
   /** Number of lines dropped because the reader was too slow, the pipe was closed or the disk was full. */
   droppedLines = 0;
 
@@ -27,8 +33,9 @@ export class LineWriter {
     private readonly fd: number,
     private readonly onLoss: (lines: number, reason: string) => void = () => {},
   ) {
-    if ((fd === 1 || fd === 2) && canBlock(fd))
-      this.stream = (fd === 1 ? process.stdout : process.stderr).on('error', () => {});
+    if (fd !== 1 && fd !== 2) return;
+    if (process.platform === 'win32') this.windowsPipe = openWindowsPipe(fd);
+    else if (canBlock(fd)) this.stream = openStandardStream(fd);
   }
 
   /** Number of lines that are waiting for the reader. */
@@ -49,18 +56,20 @@ export class LineWriter {
     this.scheduled = false;
     if (this.buffer !== '') this.enqueue(Buffer.from(this.buffer));
     this.buffer = '';
+    if (this.windowsPipe !== undefined) return this.writeInBackground(this.windowsPipe);
     // Set the mode every time, because starting a child process that inherits the stream makes it blocking again.
     if (this.stream !== undefined && this.queue.length > 0) setBlocking(this.stream, false);
     while (this.queue.length > 0) if (!this.writeOne()) return;
   };
 
   /**
-   * Blocks until all buffered output is written or a timeout expires. The writer remains usable afterward.
+   * Waits until all buffered output is written or a timeout expires. The wait blocks the process, except for a pipe on
+   * Windows. The writer remains usable afterward.
    *
    * @param timeout Maximum total time to wait for a slow reader, in milliseconds.
    * @param stallTimeout Maximum time to wait while the reader makes no progress, in milliseconds.
    */
-  close(timeout = 100, stallTimeout = timeout): void {
+  async close(timeout = 100, stallTimeout = timeout): Promise<void> {
     this.flush();
     const end = performance.now() + timeout;
     let remaining = this.queuedBytes;
@@ -68,7 +77,8 @@ export class LineWriter {
       let stallDeadline = performance.now() + stallTimeout;
       remaining > 0 && performance.now() < Math.min(end, stallDeadline);
     ) {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_DELAY_MS);
+      if (this.isWriting) await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
+      else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_DELAY_MS);
       this.flush();
       if (this.queuedBytes < remaining) stallDeadline = performance.now() + stallTimeout;
       remaining = this.queuedBytes;
@@ -110,6 +120,31 @@ export class LineWriter {
     }
   }
 
+  /**
+   * Writes the whole queue, unless a write is in progress. Node.js overrides `_write` on the stream with a blocking
+   * call, so this method calls the asynchronous original. `fs.write` is no alternative, because the process cannot exit
+   * while a thread of its pool is blocked.
+   */
+  private writeInBackground(pipe: NodeJS.WriteStream): void {
+    if (this.isWriting || this.queue.length === 0) return;
+    const bytes = Buffer.concat(this.queue);
+    this.queue = [bytes];
+    this.isWriting = true;
+    (Object.getPrototypeOf(pipe) as NodeJS.WriteStream)._write.call(
+      pipe,
+      bytes,
+      'buffer' as BufferEncoding,
+      (error) => {
+        this.isWriting = false;
+        // A pipe fails only if its reader is gone, which Windows reports with various codes.
+        if (error) return void this.onWriteError('EPIPE');
+        this.queue.shift();
+        this.queuedBytes -= bytes.length;
+        this.writeInBackground(pipe);
+      },
+    );
+  }
+
   private onWriteError(code: string | undefined): boolean {
     if (code === 'EAGAIN') {
       this.retrySoon();
@@ -138,7 +173,29 @@ export class LineWriter {
  */
 export function setBlocking(stream: NodeJS.WriteStream, isBlocking: boolean): void {
   if (process.platform === 'win32') return;
-  (stream as { _handle?: { setBlocking?(isBlocking: boolean): void } })._handle?.setBlocking?.(isBlocking);
+  (stream as StandardStream)._handle?.setBlocking?.(isBlocking);
+}
+
+/** A standard stream with the undocumented properties that Node.js sets on it. */
+interface StandardStream extends NodeJS.WriteStream {
+  readonly _type?: string;
+  readonly _handle?: { setBlocking?(isBlocking: boolean): void };
+}
+
+function openStandardStream(fd: 1 | 2): StandardStream {
+  return (fd === 1 ? process.stdout : process.stderr).on('error', () => {});
+}
+
+/** Prepares a standard stream for background writes. Returns undefined unless the stream is a usable pipe. */
+function openWindowsPipe(fd: 1 | 2): StandardStream | undefined {
+  try {
+    const stream = openStandardStream(fd);
+    if (stream._type !== 'pipe') return undefined;
+    stream._handle?.setBlocking?.(false);
+    return stream;
+  } catch {
+    return undefined;
+  }
 }
 
 function countLines(bytes: Buffer): number {

@@ -44,7 +44,7 @@ describe('LineWriter on a file', () => {
     const writer = new LineWriter(fd);
     const lines = Array.from({ length: 10_000 }, (_, i) => `line ${i} ü\n`);
     for (const line of lines) writer.write(line);
-    writer.close();
+    void writer.close();
     expect(written()).toBe(lines.join(''));
     expect(writer.droppedLines).toBe(0);
   });
@@ -61,9 +61,9 @@ describe('LineWriter on a file', () => {
     const reasons: string[] = [];
     const writer = new LineWriter(fd, (lines, reason) => reasons.push(`${lines}: ${reason}`));
     writer.write('lost\n');
-    writer.close();
+    void writer.close();
     writer.write('lost\ntoo\n');
-    writer.close();
+    void writer.close();
     expect(writer.droppedLines).toBe(3);
     expect(reasons).toEqual(['1: the disk is full', '2: the disk is full']);
   });
@@ -76,14 +76,15 @@ describe('LineWriter on standard output', () => {
    * Spawns a process that writes COUNT lines to standard output, prints "written" to standard error, and closes the
    * writer when it receives input. Closing has no timeout, because the reader can be slow on a busy machine.
    */
-  function spawnWriter(): ChildProcessWithoutNullStreams {
+  function spawnWriter(setup: string): ChildProcessWithoutNullStreams {
     const code = `
       import { LineWriter } from '../../../src/node/logging/line-writer.ts';
+      ${setup}
       const writer = new LineWriter(1);
       for (let i = 0; i < ${COUNT}; i++) writer.write('line ' + i + ' ' + 'x'.repeat(40) + '\\n');
       writer.flush();
       process.stderr.write('written\\n');
-      process.stdin.on('data', () => { writer.close(Infinity); process.stderr.write('dropped ' + writer.droppedLines + '\\n', () => process.exit(7)); });
+      process.stdin.on('data', async () => { await writer.close(Infinity); process.stderr.write('dropped ' + writer.droppedLines + '\\n', () => process.exit(7)); });
     `;
     const stdin = { contents: code, resolveDir: import.meta.dirname };
     const { outputFiles } = buildSync({ stdin, bundle: true, platform: 'node', write: false });
@@ -96,18 +97,30 @@ describe('LineWriter on standard output', () => {
     return all;
   }
 
-  test('LineWriter does not block on a full pipe, and delivers every line once the other end starts reading', {
-    tags: ['slow'],
-  }, async () => {
-    const child = spawnWriter();
-    await once(child.stderr, 'data');
-    const all = text(child.stdout);
-    const stderr = text(child.stderr);
-    child.stdin.write('end\n');
-    expect(await once(child, 'exit')).toEqual([7, null]);
-    expect(await stderr).toBe('dropped 0\n');
-    expect((await all).split('\n')).toHaveLength(COUNT + 1);
-  });
+  /** Makes standard output synchronous, as Node.js does for a pipe on Windows. */
+  const AS_WINDOWS = `
+    process.stdout._handle.setBlocking(true);
+    process.stdout._write = (bytes, _, done) => { require('node:fs').writeSync(1, bytes); done(); };
+    Object.defineProperty(process, 'platform', { value: 'win32' });
+  `;
+
+  test.each(['Unix', 'Windows'])(
+    'LineWriter does not block on a full %s pipe, and delivers every line once the other end starts reading',
+    {
+      tags: ['slow'],
+    },
+    async (system) => {
+      const child = spawnWriter(system === 'Windows' ? AS_WINDOWS : '');
+      onTestFinished(() => void child.kill());
+      await once(child.stderr, 'data');
+      const all = text(child.stdout);
+      const stderr = text(child.stderr);
+      child.stdin.write('end\n');
+      expect(await once(child, 'exit')).toEqual([7, null]);
+      expect(await stderr).toBe('dropped 0\n');
+      expect((await all).split('\n')).toHaveLength(COUNT + 1);
+    },
+  );
 });
 
 describe('LineWriter on a pipe', () => {
@@ -143,7 +156,7 @@ describe('LineWriter on a pipe', () => {
     const taken = installFakePipe(() => (writes++ % 2 === 0 ? 4_096 : 'EAGAIN'));
     const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
-    writer.close(60_000, 50);
+    void writer.close(60_000, 50);
     expect([taken(), writer.droppedLines]).toEqual([LINES, 0]);
   });
 
@@ -151,7 +164,7 @@ describe('LineWriter on a pipe', () => {
     const taken = installFakePipe(() => 'EAGAIN');
     const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
-    writer.close(60_000, 50);
+    void writer.close(60_000, 50);
     expect(taken()).toBe('');
   });
 
@@ -160,7 +173,7 @@ describe('LineWriter on a pipe', () => {
     const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
     writer.write('reader is gone\n');
-    writer.close();
+    void writer.close();
     expect(writer.droppedLines).toBe(10_000);
   });
 });

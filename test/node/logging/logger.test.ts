@@ -26,7 +26,7 @@ describe('Logger', () => {
     const logger = new Logger({ name: 'alice', level, format, to });
     act(logger);
     await logger.flush();
-    to.close();
+    await to.close();
     return readFileSync(join(directory, 'err'), 'utf8').split('\n').slice(0, -1);
   }
 
