@@ -12,6 +12,7 @@ import { RE2JS } from 're2js';
 import { setBounded } from '../../core/collections.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { toLocalFileName } from '../../node/storage/partial-files.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import type { JsonMessage, JsonPacket } from '../../wire/json-packets.js';
 import { checkFields } from './json-socket.js';
@@ -513,7 +514,8 @@ class Store extends Map<string, Buffer> {
  * must not escape the storage directory.
  */
 function escapeFileName(key: string): string {
-  return key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) =>
+  const escaped = key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) =>
     encodeURIComponent(found).replaceAll('.', '%2E'),
   );
+  return toLocalFileName(escaped);
 }

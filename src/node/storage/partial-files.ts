@@ -86,12 +86,21 @@ function removeOrphans(directory: string): void {
   }
 }
 
+/** Matches reserved characters, a trailing dot or space, and the first letter of a device name such as `nul.txt`. */
+const RESERVED_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(?=(?:con|con(?:in|out)\$|prn|aux|nul|(?:com|lpt)[\d¹²³]) *(?:\.|$))./gi;
+
+/** On Windows, percent-encodes the characters that make a file name invalid. Other systems keep the name. */
+export function toLocalFileName(name: string): string {
+  if (process.platform !== 'win32') return name;
+  return name.replaceAll(RESERVED_ON_WINDOWS, (found) => `%${found.charCodeAt(0).toString(16).toUpperCase()}`);
+}
+
 /**
  * Converts a name to a portable directory name. If the name is too long or has unsafe characters, it is sanitized and a
- * hash is appended.
+ * hash is appended. Uppercase letters count as unsafe, because macOS and Windows ignore case.
  */
 export function toDirectoryName(name: string): string {
-  return /^\w[\w.-]{0,99}$/.test(name)
+  return /^[a-z\d_][a-z\d_.-]{0,99}$/.test(name) && name.search(RESERVED_ON_WINDOWS) < 0
     ? name
     : `${name.replaceAll(/\W/g, '_').slice(0, 50)}-${fingerprint(name).toString(36)}`;
 }

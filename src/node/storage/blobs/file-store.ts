@@ -15,7 +15,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import { makePartialFilePath, removeAbandonedFiles } from '../partial-files.js';
+import { makePartialFilePath, removeAbandonedFiles, toLocalFileName } from '../partial-files.js';
 import { BlockStore } from './block-store.js';
 import { FileList, type StoredFiles } from './file-list.js';
 import { OpenFile } from './open-file.js';
@@ -285,7 +285,7 @@ export class DownloadWriter {
     try {
       await this.copied;
       await this.close();
-      await renameInto(this.path, this.directory, name);
+      await renameInto(this.path, this.directory, toLocalFileName(name));
       return this.size;
     } catch (error) {
       this.discard();

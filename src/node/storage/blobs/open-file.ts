@@ -1,6 +1,6 @@
 // Low-level file access for the block store: a file descriptor wrapper and helpers for complete and durable I/O.
 
-import { close, fdatasync, ftruncate, read, readSync, write, writeSync } from 'node:fs';
+import { close, closeSync, fdatasync, ftruncate, read, readSync, write, writeSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
@@ -13,7 +13,7 @@ export class OpenFile {
   private readonly pending = new Set<Promise<void>>();
   private isClosed = false;
 
-  constructor(private readonly fd: number) {}
+  constructor(readonly fd: number) {}
 
   /** Fills `target` with the bytes at offset `at`. Rejects if the file is too short. */
   read(target: Buffer, at: number): Promise<void> {
@@ -49,7 +49,13 @@ export class OpenFile {
     // Wait in a loop, because a completed write may cause its caller to start another operation, such as a sync.
     while (this.pending.size > 0) await Promise.allSettled(this.pending);
     this.isClosed = true;
-    await call((done) => close(this.fd, () => done(null)));
+    try {
+      // Windows cannot replace an open file or rename its directory, and not every caller can wait for this method.
+      if (process.platform === 'win32') closeSync(this.fd);
+      else await call((done) => close(this.fd, done));
+    } catch {
+      // The descriptor is released anyway, and callers that need durability have already synced the file.
+    }
   }
 
   private track(operation: () => Promise<void>): Promise<void> {

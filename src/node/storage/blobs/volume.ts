@@ -162,8 +162,8 @@ const RECORD_BYTES = 4 + 2 + HASH_BYTES;
  * trusted only if the block matches the recorded hash.
  */
 class Journal {
-  private fd: number;
-  private file: OpenFile;
+  /** Undefined if `replace` has closed the file and then failed. */
+  private openedFile: OpenFile | undefined;
   private unsaved: Buffer[] = [];
   /**
    * Total size of the complete records in the file. A torn record from a crash or a full disk may follow, and the next
@@ -175,10 +175,12 @@ class Journal {
 
   /** Opens or creates the journal file. File system errors propagate to the caller. */
   constructor(private readonly path: string) {
-    this.fd = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
-    this.file = new OpenFile(this.fd);
-    const { size } = fstatSync(this.fd);
+    const { size } = fstatSync(this.file.fd);
     this.savedBytes = size - (size % RECORD_BYTES);
+  }
+
+  private get file(): OpenFile {
+    return (this.openedFile ??= new OpenFile(openSync(this.path, constants.O_RDWR | constants.O_CREAT, 0o600)));
   }
 
   /** Buffers a record until the next call to `save`. */
@@ -196,7 +198,7 @@ class Journal {
    */
   save(): void {
     const records = Buffer.concat(this.unsaved);
-    writeFullySync(this.fd, records, this.savedBytes);
+    writeFullySync(this.file.fd, records, this.savedBytes);
     this.savedBytes += records.length;
     this.unsaved = [];
   }
@@ -214,17 +216,18 @@ class Journal {
       records.set(hash, at + 6);
     });
     const temporary = await writeReplacement(this.path, records);
-    // Nothing may fail after the rename, because later records would be appended to the unlinked file.
+    // Nothing may fail after the rename, because the caller would continue with the old slots.
     const fd = openSync(temporary, constants.O_RDWR);
     try {
+      await this.openedFile?.close(); // Windows cannot replace an open file.
+      this.openedFile = undefined;
       await rename(temporary, this.path);
     } catch (error) {
       closeSync(fd);
       throw error;
     }
     this.isReplacementSynced = false;
-    this.close();
-    [this.fd, this.file, this.savedBytes, this.unsaved] = [fd, new OpenFile(fd), records.length, []];
+    [this.openedFile, this.savedBytes, this.unsaved] = [new OpenFile(fd), records.length, []];
   }
 
   /** Makes the last call to `replace` survive a power failure. If this method rejects, the next call retries. */
@@ -240,7 +243,7 @@ class Journal {
   }
 
   close(): void {
-    void this.file.close();
+    void this.openedFile?.close();
   }
 }
 
