@@ -52,5 +52,7 @@ export function findMissingLanguages() {
  * @param {string} packages
  */
 export function describeMissingTool(name, packages) {
-  return `${name} is not available. Install it with: sudo apt-get install ${packages}`;
+  return spawnSync('apt-get', ['--version']).status === 0
+    ? `${name} is not available. Install it with: sudo apt-get install ${packages}`
+    : `${name} is not available. Install it with your package manager`;
 }

@@ -13,13 +13,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import * as Plot from '@observablehq/plot';
 import { freePorts } from '../lib/free-ports.mjs';
+import { describeMissingTool } from '../lib/tools.mjs';
 import { loadCharts } from './load-charts.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {
-  console.error(
-    'dashboard: Prometheus is not available. Install it with: sudo apt-get install --no-install-recommends prometheus',
-  );
+  console.error(`dashboard: ${describeMissingTool('Prometheus', '--no-install-recommends prometheus')}`);
   process.exit(1);
 }
 

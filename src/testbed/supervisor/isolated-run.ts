@@ -88,7 +88,11 @@ export async function runIsolated(
   return status ?? 128 + constants.signals[exitSignal ?? 'SIGKILL'];
 }
 
-const INSTALL_ADVICE = 'install bubblewrap, for example with "apt-get install bubblewrap"';
+function adviseInstallation(): string {
+  return run(['apt-get', '--version']).status === 0
+    ? 'install bubblewrap, for example with "apt-get install bubblewrap"'
+    : 'install bubblewrap with your package manager';
+}
 
 /**
  * Tests the sandbox by running a trivial command. Returns undefined if the sandbox works. Otherwise, returns the reason
@@ -115,7 +119,7 @@ function run([command = '', ...args]: readonly string[], env = process.env): Spa
 function explain({ status, error, stderr }: SpawnSyncReturns<string>): string | undefined {
   if (status === 0) return undefined;
   if (error !== undefined && 'code' in error && error.code === 'ENOENT')
-    return `the sandbox requires bwrap; ${INSTALL_ADVICE}`;
+    return `the sandbox requires bwrap; ${adviseInstallation()}`;
   const reason = error?.message ?? stderr.trim().split('\n', 1)[0];
   return `cannot create the namespaces that the sandbox requires (${reason}); ${advise()}`;
 }
