@@ -16,7 +16,7 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// createNetwork starts a network that is emulated by default, regardless of -peerster.engine.
+// createNetwork starts a network that is emulated by default, regardless of --peerster.engine.
 func createNetwork(t *testing.T, options ...peerster.NetworkOption) *peerster.Network {
 	t.Helper()
 	return peerstertest.StartNetwork(t, slices.Insert(options, 0, peerster.WithEngine(peerster.EngineEmulated))...)

@@ -26,7 +26,7 @@ const (
 // expectedDigests returns the digests of the run that the named test replays, if any. "go test -run" also runs the
 // parents and the subtests of the selected test, to which the digests do not apply.
 func expectedDigests(testName string) ([]string, error) {
-	source, text := "-peerster.digest", *digestFlag
+	source, text := "--peerster.digest", *digestFlag
 	if text == "" {
 		source, text = "PEERSTER_TEST_DIGEST", os.Getenv("PEERSTER_TEST_DIGEST")
 	}

@@ -12,12 +12,12 @@
 //		}
 //	}
 //
-// The package adds the flags -peerster.engine (emulated, local or processes) and -peerster.seed to "go test". They
+// The package adds the flags --peerster.engine (emulated, local or processes) and --peerster.seed to "go test". They
 // override the variables PEERSTER_TEST_ENGINE and PEERSTER_TEST_SEED, which also work with "go test ./..." if some
 // packages do not import this package. Both override a network file, but not the test's own options. Unless the seed is
 // fixed, each repetition of "go test -count=N" uses a new seed.
 //
-// The command that replays a failed test also sets -peerster.digest (or PEERSTER_TEST_DIGEST). If the replay differs from
+// The command that replays a failed test also sets --peerster.digest (or PEERSTER_TEST_DIGEST). If the replay differs from
 // the original run, the package prints a notice, which never fails the test.
 package peerstertest
 

@@ -96,7 +96,7 @@ func TestFlagsOverrideEngineAndSeedOfNetworkFile(t *testing.T) {
 	}
 	for _, test := range []struct{ engine, seed, want, rerun string }{
 		{"", "", "NETWORK_ENGINE_LOCAL 5", "seed 5; reproduce with: PEERSTER_DEFAULT_SEED="},
-		{"emulated", "7", "NETWORK_ENGINE_EMULATED 7", " -peerster.engine=emulated -peerster.seed=7"},
+		{"emulated", "7", "NETWORK_ENGINE_EMULATED 7", " --peerster.engine=emulated --peerster.seed=7"},
 	} {
 		setFlag(t, "peerster.engine", test.engine)
 		setFlag(t, "peerster.seed", test.seed)

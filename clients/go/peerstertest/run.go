@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -34,7 +35,7 @@ var (
 	packageDirectory, _ = os.Getwd()
 
 	warnOfFixedSeed = sync.OnceFunc(func() {
-		slog.Warn("peerster: every repetition uses the same seed; to try new seeds, remove -peerster.seed, PEERSTER_TEST_SEED, WithSeed or the network file's seed")
+		slog.Warn("peerster: every repetition uses the same seed; to try new seeds, remove --peerster.seed, PEERSTER_TEST_SEED, WithSeed or the network file's seed")
 	})
 	warnOfIgnoredRuns = sync.OnceFunc(func() {
 		slog.Warn("peerster: PEERSTER_TEST_RUNS does not repeat Go tests; use -count")
@@ -93,7 +94,7 @@ func (r *run) complete(request *pb.CreateNetworkRequest) error {
 	r.engine = cmp.Or(*engineFlag, os.Getenv("PEERSTER_TEST_ENGINE"))
 	engine, err := peerster.ParseEngine(r.engine)
 	if err != nil {
-		return fmt.Errorf("check -peerster.engine and PEERSTER_TEST_ENGINE: %w", err)
+		return fmt.Errorf("check --peerster.engine and PEERSTER_TEST_ENGINE: %w", err)
 	}
 	if request.Program == nil { // An external program determines its engine.
 		request.Engine = cmp.Or(request.Engine, engine)
@@ -120,7 +121,7 @@ func (r *run) complete(request *pb.CreateNetworkRequest) error {
 
 func chooseSeed(repetition uint64) (seed uint64, isFixed bool, err error) {
 	if *seedFlag != "" {
-		seed, err = parseSeed("-peerster.seed", *seedFlag)
+		seed, err = parseSeed("--peerster.seed", *seedFlag)
 		return seed, true, err
 	}
 	if text := os.Getenv("PEERSTER_TEST_SEED"); text != "" {
@@ -163,21 +164,19 @@ func (r *run) logReplayCommand(t testing.TB) {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	words := append([]string{"go", "test", "-C", packageDirectory, "-count=1", "-run", pattern}, inheritedFlags()...)
 	if r.engine != "" {
-		words = append(words, "-peerster.engine="+r.engine)
+		words = append(words, "--peerster.engine="+r.engine)
 	}
+	defaultSeed := ""
 	if r.mayUseFileSeed { // The flag would override the file.
-		words = slices.Insert(words, 0, fmt.Sprint("PEERSTER_DEFAULT_SEED=", r.seed))
+		defaultSeed = fmt.Sprint(r.seed)
 	} else {
-		words = append(words, fmt.Sprint("-peerster.seed=", r.seed))
+		words = append(words, fmt.Sprint("--peerster.seed=", r.seed))
 	}
 	if digests := strings.Join(r.digests, ","); strings.Trim(digests, ",") != "" {
-		words = append(words, "-peerster.digest="+digests)
-	}
-	for i, word := range words {
-		words[i] = quoteForShell(word)
+		words = append(words, "--peerster.digest="+digests)
 	}
 	seeds := cmp.Or(strings.Join(r.networkSeeds, ", "), fmt.Sprint(r.seed, " by default"))
-	t.Logf("seed %s; reproduce with: %s", seeds, strings.Join(words, " "))
+	t.Logf("seed %s; reproduce with: %s", seeds, formatCommand(words, defaultSeed, runtime.GOOS == "windows"))
 }
 
 // inheritedFlags returns the build tags, -short, and the flags that the test package defines itself.
@@ -199,9 +198,24 @@ func inheritedFlags() (flags []string) {
 
 var plainWord = regexp.MustCompile(`^[\w=./:,-]+$`)
 
-func quoteForShell(word string) string {
-	if plainWord.MatchString(word) {
-		return word
+// splitByPowerShell matches lists, and flags with a single dash that contain a dot or a colon.
+var splitByPowerShell = regexp.MustCompile(`,|^-[^-].*[.:]`)
+
+// formatCommand formats a command for a POSIX shell or PowerShell. Unless defaultSeed is empty, the command runs with
+// that value in PEERSTER_DEFAULT_SEED.
+func formatCommand(words []string, defaultSeed string, isPowerShell bool) string {
+	apostrophe, withSeed := `'\''`, "PEERSTER_DEFAULT_SEED=%s %s"
+	if isPowerShell {
+		apostrophe, withSeed = "''", "$env:PEERSTER_DEFAULT_SEED=%s; %s; $env:PEERSTER_DEFAULT_SEED=$null"
 	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	quoted := slices.Clone(words)
+	for i, word := range words {
+		if !plainWord.MatchString(word) || isPowerShell && splitByPowerShell.MatchString(word) {
+			quoted[i] = "'" + strings.ReplaceAll(word, "'", apostrophe) + "'"
+		}
+	}
+	if defaultSeed == "" {
+		return strings.Join(quoted, " ")
+	}
+	return fmt.Sprintf(withSeed, defaultSeed, strings.Join(quoted, " "))
 }

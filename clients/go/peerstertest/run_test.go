@@ -119,7 +119,7 @@ func TestReplayThatDiffersPrintsNoticeAndPasses(t *testing.T) {
 		output, _ := child.CombinedOutput()
 		return string(output)
 	}
-	_, digest, _ := strings.Cut(regexp.MustCompile(`-peerster.digest=\w+`).FindString(run("TEXT=a", "FAIL=1")), "=")
+	_, digest, _ := strings.Cut(regexp.MustCompile(`--peerster.digest=\w+`).FindString(run("TEXT=a", "FAIL=1")), "=")
 	for text, wantsNotice := range map[string]bool{"a": false, "b": true} {
 		output := run("TEXT="+text, "PEERSTER_TEST_DIGEST="+digest)
 		if !strings.Contains(output, "PASS") || strings.Contains(output, "peerster: "+t.Name()) != wantsNotice {
@@ -135,7 +135,7 @@ func TestFailedCreationLogsSeed(t *testing.T) {
 		defer func() { _ = recover() }()
 		peerstertest.StartNetwork(failed, peerster.WithTopology("misspelled", 3))
 	}()
-	if logged := failed.end(); !strings.Contains(logged, "-peerster.seed=41") {
+	if logged := failed.end(); !strings.Contains(logged, "--peerster.seed=41") {
 		t.Errorf("got %q", logged)
 	}
 }

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from pytest_peerster._runs import format_for_powershell
+
 pytestmark = pytest.mark.slow
 
 
@@ -162,3 +164,8 @@ def test_invalid_variable_is_an_error_unless_a_flag_overrides_it(
     monkeypatch.setenv(variable, bad)
     pytester.runpytest_inprocess().stderr.fnmatch_lines([f'ERROR: invalid {variable} value "{bad}": must be *'])
     assert pytester.runpytest_inprocess(f"--peerster-{option}={good}").ret == pytest.ExitCode.NO_TESTS_COLLECTED
+
+
+def test_replay_command_for_powershell_sets_and_clears_variables() -> None:
+    command = format_for_powershell({"SEED": "7"}, ["pytest", "a.py::test[it's]", "1,2"])
+    assert command == "$env:SEED='7'; pytest 'a.py::test[it''s]' '1,2'; $env:SEED=$null"

@@ -40,10 +40,12 @@ def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -
     """Returns the shell command that runs a test once more. ``seeds`` are the seeds that the test did not specify."""
     options = item.config.stash[OPTIONS]
     if len(seeds) > 1:  # --peerster-seed would make the seeds equal, so select the run from the original repetitions.
-        command = ["PEERSTER_TEST_SEED=", f"PEERSTER_DEFAULT_SEED={options.seed}", "pytest", _test_id(item, item.name)]
+        variables = {"PEERSTER_TEST_SEED": "", "PEERSTER_DEFAULT_SEED": str(options.seed)}
+        command = ["pytest", _test_id(item, item.name)]
         seed_flags, runs, count = [], options.runs, item.config.getoption("count", 1)
     else:
         name = _base_name(item, has_repeat_step=_is_repeated_by_flag(item))
+        variables = {}
         command = ["pytest", _test_id(item, name)]
         seed_flags, runs, count = ["--peerster-seed", str(next(iter(seeds), run_seed(item)))], 1, 1
     if options.program:
@@ -55,7 +57,16 @@ def replay_command(item: pytest.Item, seeds: Set[int], digests: Sequence[str]) -
         command += ["--count", str(count)]
     if any(digests):
         command += ["--peerster-digest", ",".join(digests)]
-    return shlex.join(command)
+    if os.name == "nt":
+        return format_for_powershell(variables, command)
+    return shlex.join([*(f"{key}={value}" for key, value in variables.items()), *command])
+
+
+def format_for_powershell(variables: Mapping[str, str], command: Sequence[str]) -> str:
+    """Returns a command line that clears the variables afterward, because PowerShell would keep them."""
+    words = (word if re.fullmatch(r"[\w./:-]+", word) else "'" + word.replace("'", "''") + "'" for word in command)
+    assignments = (f"$env:{key}='{value}'" for key, value in variables.items())
+    return "; ".join([*assignments, " ".join(words), *(f"$env:{key}=$null" for key in variables)])
 
 
 def record_seeds(item: pytest.Item, report: pytest.TestReport, seeds: list[int]) -> None:

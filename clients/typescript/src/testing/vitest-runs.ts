@@ -85,8 +85,18 @@ export function formatReplayCommand(
     ...variables,
     ...(digests.some(Boolean) && { PEERSTER_TEST_DIGEST: digests.join() }),
   };
-  const assignments = Object.entries(environment).map(([name, value]) => `${name}=${quote(String(value))}`);
-  return [...assignments, 'npx vitest run', ...selectFile(task.file).map(quote), '-t', quote(pattern)].join(' ');
+  return formatCommand(environment, ['npx', 'vitest', 'run', ...selectFile(task.file), '-t', pattern]);
+}
+
+/** Formats a command and its environment variables for a POSIX shell or, on Windows, for PowerShell. */
+export function formatCommand(environment: object, words: readonly string[]): string {
+  const variables = Object.entries(environment);
+  const command = words.map(quoteIfNeeded).join(' ');
+  if (process.platform !== 'win32')
+    return [...variables.map(([name, value]) => `${name}=${quoteIfNeeded(String(value))}`), command].join(' ');
+  // PowerShell keeps the variables, which would fix the seed of later runs. PEERSTER_PROGRAM was already set.
+  const resets = variables.flatMap(([name]) => (name === 'PEERSTER_PROGRAM' ? [] : `$env:${name}=$null`));
+  return [...variables.map(([name, value]) => `$env:${name}=${quote(String(value))}`), command, ...resets].join('; ');
 }
 
 /** Returns the arguments that select a test file. The file's `name` is its path relative to the project's root. */
@@ -96,6 +106,10 @@ function selectFile({ filepath, name, projectName }: Task['file']): readonly str
   return root === '' ? [name] : ['--root', root, name];
 }
 
+function quoteIfNeeded(word: string): string {
+  return /^[\w./-]+$/.test(word) ? word : quote(word);
+}
+
 function quote(word: string): string {
-  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return `'${word.replaceAll("'", process.platform === 'win32' ? "''" : `'\\''`)}'`;
 }
