@@ -121,14 +121,16 @@ export class LineWriter {
   }
 
   /**
-   * Writes the whole queue, unless a write is in progress. Node.js overrides `_write` on the stream with a blocking
+   * Starts writing the queue, unless a write is in progress. Node.js overrides `_write` on the stream with a blocking
    * call, so this method calls the asynchronous original. `fs.write` is no alternative, because the process cannot exit
    * while a thread of its pool is blocked.
    */
   private writeInBackground(pipe: NodeJS.WriteStream): void {
     if (this.isWriting || this.queue.length === 0) return;
-    const bytes = Buffer.concat(this.queue);
-    this.queue = [bytes];
+    const first = this.queue[0] as Buffer;
+    // `close` notices the reader's progress only when a write completes, so each write is small.
+    const bytes = first.subarray(0, MAX_BACKGROUND_WRITE_BYTES);
+    if (bytes.length < first.length) this.queue.splice(0, 1, bytes, first.subarray(bytes.length));
     this.isWriting = true;
     (Object.getPrototypeOf(pipe) as NodeJS.WriteStream)._write.call(
       pipe,
@@ -211,6 +213,7 @@ function countLines(bytes: Buffer): number {
 const FLUSH_THRESHOLD_CHARS = 65_536;
 /** Delay between attempts to write to a full pipe. */
 const RETRY_DELAY_MS = 5;
+const MAX_BACKGROUND_WRITE_BYTES = 65_536;
 
 /** Reports whether a file descriptor may be a pipe, a socket or a terminal. */
 function canBlock(fd: number): boolean {
