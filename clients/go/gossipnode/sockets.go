@@ -12,7 +12,7 @@ import (
 // receiveBufferBytes is the requested socket receive buffer size. The operating system may grant less.
 const receiveBufferBytes = 1 << 22
 
-// sendBufferBytes is the requested socket send buffer size, which is close to Linux's default. On macOS, a datagram must
+// sendBufferBytes is the requested socket send buffer size. On macOS, a datagram must
 // fit in this buffer, which has 9,216 bytes by default.
 const sendBufferBytes = 1 << 18
 

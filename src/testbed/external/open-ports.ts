@@ -3,7 +3,7 @@
 // The test must be passive. Binding the port could make the node's own bind fail, and a node would add the sender of a
 // probe datagram to its peers. The table comes from /proc on Linux, where netstat is often not installed, and from
 // netstat on other systems.
-import { execFile } from 'node:child_process';
+import { type ExecFileException, execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -74,6 +74,8 @@ async function runNetstat(): Promise<string> {
     const options = { maxBuffer: Number.POSITIVE_INFINITY, timeout: NETSTAT_TIMEOUT_MS, windowsHide: true };
     return (await promisify(execFile)(program, ['-an'], options)).stdout;
   } catch (error) {
+    // Ctrl-C also reaches netstat, and the caller reports the interruption.
+    if ((error as ExecFileException).signal === 'SIGINT') return '';
     throw new PeersterError(
       'UNSUPPORTED',
       `cannot detect whether the node has opened its ports (${(error as Error).message.trim()}); check that netstat is on the PATH and that "netstat -an" works`,

@@ -226,7 +226,7 @@ function describeEnd(status: number | null, signal: string | undefined): string 
 /** Explains why a command that runs in a shell, such as a build command, cannot start on Windows. */
 function explainMissingShell(program: string | undefined): string | undefined {
   if (process.platform !== 'win32' || program !== '/bin/sh') return undefined;
-  return 'building and running external programs requires a POSIX shell, which Windows does not have; use WSL 2';
+  return 'build commands require a POSIX shell, which Windows does not have; build the program yourself and pass its node and client commands, or use WSL 2';
 }
 
 /**
