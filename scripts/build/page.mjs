@@ -75,7 +75,7 @@ async function bundle(entry, metafiles, define = {}) {
 const withoutJson = {
   name: 'without-json',
   setup(bundler) {
-    bundler.onLoad({ filter: /@bufbuild\/protobuf\/dist\/esm\/(from|to)-json\.js$/ }, ({ path }) => {
+    bundler.onLoad({ filter: /@bufbuild[\\/]protobuf[\\/]dist[\\/]esm[\\/](from|to)-json\.js$/ }, ({ path }) => {
       const names = [...readFileSync(path, 'utf8').matchAll(/^export function (\w+)/gm)].map(([, name]) => name);
       return {
         contents: `const refuse = () => { throw new Error('the protobuf JSON codec is not included in this build') };\nexport { ${names.map((name) => `refuse as ${name}`).join()} };`,
