@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,7 @@ PROGRAM_FILES = ["peerster*.cjs", "peerster*.map", "*.html", "THIRD-PARTY-NOTICE
 
 
 class ProgramHook(BuildHookInterface):
-    """Builds the program in the enclosing clone, unless the build is up to date, and packages the result."""
+    """Builds the program in the enclosing clone and packages the result."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         # An editable install runs the clone's own build.
@@ -24,10 +25,18 @@ class ProgramHook(BuildHookInterface):
         clone = Path(self.root).resolve().parent.parent
         if not (clone / "scripts/build/program.mjs").exists():
             return
-        if shutil.which("make") is None:
-            raise RuntimeError("cannot build Peerster: make is not on the PATH; install Make, or install a built wheel")
-        subprocess.run(["make", "--silent", "build"], cwd=clone, check=True)
+        subprocess.run(_find_build_command(), cwd=clone, check=True)
         target = "src/peerster_program/bundle" if self.target_name == "sdist" else "peerster_program/bundle"
         for pattern in PROGRAM_FILES:
             for path in (clone / "dist").glob(pattern):
                 build_data["force_include"][str(path)] = f"{target}/{path.name}"
+
+
+def _find_build_command() -> list[str]:
+    # Make skips a build that is up to date, but the Makefile requires a POSIX shell.
+    if sys.platform != "win32" and shutil.which("make"):
+        return ["make", "--silent", "build"]
+    npm = shutil.which("npm.cmd" if sys.platform == "win32" else "npm")
+    if npm is None:
+        raise RuntimeError("cannot build Peerster: npm is not on the PATH; install Node.js, or install a built wheel")
+    return [npm, "run", "build"]

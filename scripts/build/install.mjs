@@ -6,7 +6,7 @@
 //
 // npm records the installed packages in node_modules/.package-lock.json. If that file lists every required package, the
 // script does nothing. As a result, `run` never removes the development dependencies that `dev` installed.
-import { spawnSync } from 'node:child_process';
+import { execSync, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -95,9 +95,7 @@ function installInTempDirectory(scope) {
 }
 
 function createLockWithUrls() {
-  const registry = spawnSync('npm', ['config', 'get', 'registry'], { cwd: root, encoding: 'utf8' })
-    .stdout.trim()
-    .replace(/\/*$/, '/');
+  const registry = execSync('npm config get registry', { cwd: root, encoding: 'utf8' }).trim().replace(/\/*$/, '/');
   const lock = JSON.parse(readFileSync(join(directory, 'package-lock.json'), 'utf8'));
   for (const [path, entry] of Object.entries(lock.packages)) {
     const name = path.slice(path.lastIndexOf('node_modules/') + 'node_modules/'.length);
@@ -106,7 +104,11 @@ function createLockWithUrls() {
   return lock;
 }
 
-/** Runs npm, showing its errors and progress but hiding its final summary. */
+/**
+ * Runs npm, showing its errors and progress but hiding its final summary. On Windows, npm is a batch file, which only a
+ * shell can start. The arguments are not quoted.
+ */
 function npm(cwd, ...args) {
-  return spawnSync('npm', [...args, ...QUIET_FLAGS], { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
+  const command = ['npm', ...args, ...QUIET_FLAGS].join(' ');
+  return spawnSync(command, { cwd, shell: true, stdio: ['ignore', 'ignore', 'inherit'] });
 }

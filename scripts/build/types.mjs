@@ -10,18 +10,21 @@ import { join } from 'node:path';
  * If false, the function prints a warning and generates nothing.
  */
 export function buildTypes(root, { isRequired = false } = {}) {
-  const tsc = join(root, 'node_modules/.bin/tsc');
+  const tsc = 'node_modules/typescript/bin/tsc';
+  const isInstalled = existsSync(join(root, tsc));
   rmSync(join(root, 'dist/types'), { recursive: true, force: true });
-  if (!existsSync(tsc) && !isRequired) {
+  if (!isInstalled && !isRequired) {
     if (!process.env.PROGRAM_ONLY)
       console.warn(
         'build: the program is ready, but the TypeScript compiler is not installed, so the library has no type declarations. `npm pack` adds them.',
       );
     return;
   }
-  const [program, ...argv] = existsSync(tsc) ? [tsc] : cachedCompilerCommand(root);
-  const result = spawnSync(program, [...argv, '-p', join(root, 'scripts/build/tsconfig.types.json')], {
+  const compiler = isInstalled ? `node ${tsc}` : cachedCompilerCommand(root);
+  // On Windows, npm is a batch file, which only a shell can start. The paths are relative, so they need no quotes.
+  const result = spawnSync(`${compiler} -p scripts/build/tsconfig.types.json`, {
     cwd: root,
+    shell: true,
     stdio: 'inherit',
   });
   if (result.status === 0) return;
@@ -34,5 +37,5 @@ export function buildTypes(root, { isRequired = false } = {}) {
 /** Returns a command that runs the compiler from npm's cache, which avoids installing all development dependencies. */
 function cachedCompilerCommand(root) {
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  return ['npm', 'exec', '--yes', '--no-dry-run', `--package=typescript@${devDependencies.typescript}`, '--', 'tsc'];
+  return `npm exec --yes --no-dry-run --package=typescript@${devDependencies.typescript} -- tsc`;
 }

@@ -256,7 +256,7 @@ function createPageHandler(file: string, services: readonly string[]): RequestLi
   let page: Page | undefined;
   return (request, response) => {
     page ??= loadPage(file, services);
-    if (page === undefined) return rejectRequest(response, 404, 'the web UI has not been built; run "make build"');
+    if (page === undefined) return rejectRequest(response, 404, 'the web UI has not been built; run "npm run build"');
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return rejectRequest(
         response.setHeader('allow', 'GET, HEAD'),

@@ -34,7 +34,7 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
   }
   throw new PeersterError(
     'UNSUPPORTED',
-    'Peerster must be built before it can run nodes as separate processes; run "make build"',
+    'Peerster must be built before it can run nodes as separate processes; run "npm run build"',
   );
 }
 

@@ -290,7 +290,7 @@ test('the web server returns 404 until the web UI has been built', async () => {
   const { web } = await startWebServer(undefined, { page });
   expect(await sendRequest(web.url)).toMatchObject({
     status: 404,
-    text: 'the web UI has not been built; run "make build"\n',
+    text: 'the web UI has not been built; run "npm run build"\n',
   });
   writeFileSync(page, HTML);
   expect((await sendRequest(web.url)).text).toBe(HTML);

@@ -157,7 +157,10 @@ func outputError(output string) error {
 
 // installInstructions returns the commands that install the program. The release check runs the indented lines.
 func installInstructions(goos, version string) string {
-	if clone != "" && goos != "windows" { // The build requires a POSIX shell.
+	if clone != "" && goos == "windows" { // The Makefile requires a POSIX shell.
+		return fmt.Sprintf("To build Peerster %s, run this command in %s:\n    npm run build", version, clone)
+	}
+	if clone != "" {
 		return fmt.Sprintf("To build Peerster %s in your clone, run:\n    make -C %q build", version, clone)
 	}
 	python, pip := "python3", ".venv/bin/pip"
@@ -169,7 +172,7 @@ func installInstructions(goos, version string) string {
     %[3]s install "/path/to/peerster-%[1]s-py3-none-any.whl[node]"
 If you have Node.js 20.19 or later, you can install the release's npm tarball instead:
     npm install --global "/path/to/peerster-%[1]s.tgz"
-If you have a clone of Peerster, run "make build" in it and set %[4]s to the path of its dist/peerster.cjs.`,
+If you have a clone of Peerster, run "npm run build" in it and set %[4]s to the path of its dist/peerster.cjs.`,
 		version, python, pip, programVariable)
 }
 

@@ -186,7 +186,7 @@ export function findProgram(): string {
   if (found === undefined) {
     const hint = override
       ? 'set PEERSTER_PROGRAM to the path of the peerster program, or unset it to use the program in this package'
-      : 'run `make build` in the clone, or install the tarball from `npm pack /path/to/peerster`';
+      : 'run `npm run build` in the clone, or install the tarball from `npm pack /path/to/peerster`';
     throw new Error(`${paths[0]} does not exist: ${hint}`);
   }
   return found;

@@ -196,10 +196,10 @@ describe('findBuiltProgram', () => {
     },
   );
 
-  test('findBuiltProgram suggests "make build" if there is no bundle', () => {
+  test('findBuiltProgram suggests "npm run build" if there is no bundle', () => {
     expect(captureError(() => findBuiltProgram(join(directory, 'alone.mjs')))).toMatchObject({
       code: 'UNSUPPORTED',
-      message: expect.stringContaining('make build'),
+      message: expect.stringContaining('npm run build'),
     });
   });
 });
