@@ -50,6 +50,13 @@ verify-node-versions:
 			|| failed="$$failed $$major"; \
 	done; [ -z "$$failed" ] || { echo "FAIL  Node.js$$failed"; exit 1; }
 
+## Installs from a clone with pip and npm for Windows under Wine, and runs the README's tests and two tutorial chapters.
+## Duration: minutes
+## Requires: Linux on x86-64, Wine, binutils, Go and micromamba; installs Node.js and Python for Windows from conda-forge
+verify-wine:
+	$(call reject-args)
+	@node scripts/verify/wine/main.mjs
+
 ## Applies each mutant of a safety property in test/mutants, and checks that a test fails.
 ## Duration: minutes
 ## ARGS: [MUTANT]...

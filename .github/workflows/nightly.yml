@@ -52,7 +52,9 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           node-version: 26
-      - if: ${{ matrix.check == 'kubernetes' }}
+      - if: ${{ matrix.check == 'wine' }}
+        run: sudo apt-get install --yes --no-install-recommends wine wine64
+      - if: ${{ matrix.check == 'kubernetes' || matrix.check == 'wine' }}
         uses: mamba-org/setup-micromamba@v3
       - name: Run the check
         if: ${{ !matrix.root }}

@@ -26,6 +26,7 @@ const TOOLS = {
     probe: UNSHARE,
     packages: 'util-linux',
   },
+  wine: { name: 'Wine', probe: ['wine', '--version'], packages: 'wine wine64' },
 };
 
 /** @typedef {keyof typeof TOOLS} Tool */
