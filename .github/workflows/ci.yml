@@ -32,31 +32,11 @@ jobs:
       - name: Run all checks and tests
         run: .ci/run
 
-  wheel:
-    name: Build the wheel
-    runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 26
-          cache: npm
-      - run: python3 -m pip wheel --no-deps --wheel-dir release ./clients/python
-      - uses: actions/upload-artifact@v6
-        with:
-          name: wheel
-          path: release/*.whl
-          if-no-files-found: error
-
-  # Installs the wheel as a user would, then starts and stops nodes and emulated networks from Python and Go.
-  smoke:
-    name: Smoke test on ${{ matrix.os }}
-    needs: wheel
+  # Installs from the clone as a user would, then starts and stops nodes and emulated networks from Python and Go.
+  platforms:
+    name: ${{ matrix.os }}
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
@@ -75,13 +55,20 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
-      - uses: actions/download-artifact@v7
+      - uses: actions/setup-node@v5
         with:
-          name: wheel
-          path: release
-      - name: Install the wheel
-        run: python -m pip install "$(ls release/*.whl)[node]"
-      # The runner has its own Node.js, which the later steps use. Hide it here so that the `node` extra is tested too.
+          node-version: 26
+          cache: npm
+      - name: Install from the clone with pip
+        run: python -m pip install './clients/python[node]'
+      - name: Install from the clone with npm
+        working-directory: ${{ runner.temp }}
+        run: |
+          echo '{}' >package.json
+          npm pack "$GITHUB_WORKSPACE"
+          npm install ./peerster-*.tgz
+          node_modules/.bin/peerster network up --once
+      # Hide the installed Node.js, so that the `node` extra is tested too.
       - name: Run the demo network without Node.js on the PATH
         run: PATH="$(dirname "$(command -v peerster)")" peerster network up --once
       - name: Run the Python client's README example
@@ -95,3 +82,6 @@ jobs:
       - name: Test the Go node library
         working-directory: clients/go/gossipnode
         run: go test -run 'TestCodec|TestDecode|TestStdio|TestNodeRespondsOverUDP' .
+      - name: Run the main checks and tests
+        if: ${{ runner.os == 'macOS' }}
+        run: make test
