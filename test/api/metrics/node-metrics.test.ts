@@ -83,7 +83,7 @@ describe('node metrics', () => {
       ann.node.info.startTime,
     );
     expect(valueOf(there, 'peerster_node_info', { name: 'ann', incarnation: ann.node.info.incarnation })).toBe(1);
-    expect(valueOf(there, 'process_resident_memory_bytes')).toBeGreaterThan(1e6);
+    expect(valueOf(there, 'nodejs_heap_size_used_bytes')).toBeGreaterThan(1e6);
   });
 
   test('the metrics contain no message text, and forged origins or peers do not create new time series', async () => {
