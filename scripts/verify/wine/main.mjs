@@ -74,7 +74,7 @@ async function runChapter(name) {
   assert(commands, `${name}.md has no peerster command`);
   for (const command of commands) {
     const output = await runInVenv(command.replaceAll("'", '"').replaceAll('python3', 'python'), directory);
-    assert.match(output, /0 failed, 0 not tested|^PASS/m);
+    assert.match(output, /0 failed, 0 not tested|^outcome +PASS/m);
   }
 }
 
