@@ -257,9 +257,14 @@ func (t *tunnel) node() string {
 }
 
 // call performs a unary call.
-func (t *tunnel) call(request, response any) error {
+func (t *tunnel) call(request, response any, options ...grpc.CallOption) error {
 	if err := t.SendMsg(request); err != nil {
 		return err
+	}
+	for _, option := range options {
+		if trailer, ok := option.(grpc.TrailerCallOption); ok && t.result.GetWatchReady() {
+			*trailer.TrailerAddr = metadata.Pairs(watchReadyTrailerKey, "true")
+		}
 	}
 	return t.RecvMsg(response)
 }
@@ -268,6 +273,9 @@ func (t *tunnel) call(request, response any) error {
 func (t *tunnel) SendMsg(request any) (err error) {
 	h := t.handler
 	call := &npb.HandlerCall{TaskId: h.taskID, Method: t.method, Node: t.node(), Handler: h.description}
+	if outgoing, _ := metadata.FromOutgoingContext(t.ctx); len(outgoing[watchMetadataKey]) > 0 {
+		call.Watch = &outgoing[watchMetadataKey][0]
+	}
 	if deadline, ok := t.ctx.Deadline(); ok && h.loop.startTime.IsZero() { // Real time must not affect an emulated run.
 		call.Timeout = durationpb.New(max(0, time.Until(deadline)))
 	}
@@ -310,7 +318,7 @@ func routeCall(ctx context.Context, method string, request, response any, connec
 		if isSend && app != nil && !app.loop.startTime.IsZero() && isPlainBestEffort(send) && t.node() == url.PathEscape(app.Name()) {
 			return t.sendBestEffort(app, send, response.(*pb.SendMessageResponse))
 		}
-		return t.call(request, response)
+		return t.call(request, response, options...)
 	}
 	if err := flushLoops(ctx, connection); err != nil {
 		return err

@@ -17,6 +17,21 @@ func readTrace(t *testing.T, network *peerster.Network) string {
 	return must(network.RPC.GetFailureReport(testContext(t), request))(t).Text
 }
 
+func TestHandlerWaitsOnWatchForBestEffortMessage(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.WithTopology("line", 2))
+	must(network.Node("n1").Send(ctx, "find a route", peerster.WithDestination("n2")))(t)
+	watch := must(network.Node("n2").Watch(ctx, peerster.FromBeginning()))(t)
+	defer watch.Close()
+	must(watch.Next())(t)
+	var received string
+	startWith(t, newLoop(t, network), func(app *peerster.Application) {
+		must(app.Node().Send(ctx, "beat", peerster.WithDestination("n2"), peerster.WithBestEffort()))(t)
+		received = must(watch.Next())(t).GetText()
+	}, "n1")
+	expectEqual(t, received, "beat")
+}
+
 func TestInvalidBestEffortSendFailsInHandler(t *testing.T) {
 	t.Parallel()
 	ctx, loop := testContext(t), newLoop(t, createNetwork(t, peerster.WithTopology("line", 3), peerster.WithCourse()))

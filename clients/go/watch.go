@@ -19,7 +19,9 @@ import (
 	"iter"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -38,6 +40,8 @@ type Watch struct {
 	dedup   *dedup
 	unread  []*pb.NodeMessage // received but not yet yielded; kept between calls to All
 
+	// streamID identifies the current stream in the calls that advance virtual time.
+	streamID string
 	// bestEffortCount is the number of best-effort messages that have been read from the current stream.
 	bestEffortCount uint64
 	stallTimeout    time.Duration
@@ -67,6 +71,10 @@ type subscription struct {
 
 const (
 	heartbeatsPerStallTimeout = 4
+
+	// These keys tie a ListMessages call to a stream. See the overview in network.proto.
+	watchMetadataKey     = "peerster-watch"
+	watchReadyTrailerKey = "peerster-watch-ready"
 
 	foregroundHint = "A loop over a watch does not advance virtual time. To advance it, call Next or use WithAdvancingTime"
 	backgroundHint = "To read in the background without advancing virtual time, range over All or use WithoutAdvancingTime"
@@ -278,12 +286,13 @@ func (w *Watch) awaitMessage() error {
 		limit = defaultVirtualTimeout
 	}
 	request := &pb.ListMessagesRequest{PageToken: w.request.ResumeToken, PageSize: 1, Filter: w.request.Filter, WaitTimeout: durationpb.New(limit)}
-	request.WatchId, request.BestEffortCount = w.request.WatchId, w.bestEffortCount
-	page, err := w.node.RPC.ListMessages(w.streamCtx, request)
+	ctx := metadata.AppendToOutgoingContext(w.streamCtx, watchMetadataKey, fmt.Sprintf("%s:%d", w.streamID, w.bestEffortCount))
+	var trailer metadata.MD
+	page, err := w.node.RPC.ListMessages(ctx, request, grpc.Trailer(&trailer))
 	if ReasonOf(wrap(err)) == ReasonResumeTokenExpired {
 		return nil // The node restarted with a new log, which the stream reports.
 	}
-	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
+	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" || len(trailer[watchReadyTrailerKey]) > 0 {
 		return err
 	}
 	return w.waitTimedOut(limit, page.Explanation)
@@ -356,8 +365,8 @@ func (w *Watch) openStream() (*pb.WatchRumorsResponse, error) {
 	if _, err := rand.Read(id[:]); err != nil {
 		return nil, err
 	}
-	w.request.WatchId, w.bestEffortCount = hex.EncodeToString(id[:]), 0
-	stream, err := w.node.RPC.WatchRumors(w.streamCtx, w.request)
+	w.streamID, w.bestEffortCount = hex.EncodeToString(id[:]), 0
+	stream, err := w.node.RPC.WatchRumors(metadata.AppendToOutgoingContext(w.streamCtx, watchMetadataKey, w.streamID), w.request)
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,6 @@
 // Tests how best-effort and binary private messages are sent and watched in virtual time.
 
+import { Metadata } from 'nice-grpc-common';
 import { expect, test } from 'vitest';
 import { faults } from '../../clients/typescript/src/index.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
@@ -26,6 +27,21 @@ test('a foreground wait stops the clock when a best-effort message arrives, and 
     await expect(watch.next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
     await watch.return();
   }
+});
+
+test('a long poll reports an unread best-effort message in a trailer and returns no page token', async () => {
+  const { n1, n2 } = await openCluster();
+  const forWatch = (value: string) => ({ metadata: Metadata({ 'peerster-watch': value }) });
+  const stream = n2.rpc.watchRumors({}, forWatch('a'))[Symbol.asyncIterator]();
+  const request = { pageToken: (await stream.next()).value.resumeToken, waitTimeout: { seconds: 1n } };
+  await n1.send('hello', TO_N2);
+  const trailers: unknown[] = [];
+  const onTrailer = (trailer: Metadata) => void trailers.push(trailer.get('peerster-watch-ready'));
+  for (const value of ['a:0', 'a:1'])
+    expect((await n2.rpc.listMessages(request, { ...forWatch(value), onTrailer })).nextPageToken).toBe('');
+  expect(trailers).toEqual(['true', undefined]);
+  await expect(n2.rpc.listMessages(request, forWatch('a:b'))).rejects.toThrow('invalid peerster-watch metadata "a:b"');
+  await stream.return?.();
 });
 
 test('a watch applies its filter, and the token of a best-effort message resumes at its place in the log', async () => {

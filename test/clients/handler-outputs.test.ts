@@ -29,6 +29,20 @@ describe('the outputs of handlers', () => {
     }, 'n1');
   });
 
+  test('a handler can wait on a watch for its best-effort message', async () => {
+    await using network = await openNetwork({ join: ['n1'] });
+    await network.awaitConverged();
+    const watch = await network.node('n2').watch();
+    await using loop = new EventLoop(network);
+    let received: unknown;
+    await loop.start(async (app) => {
+      await send(app, 'beat');
+      received = (await watch.next()).value?.text;
+    }, 'n1');
+    expect(received).toBe('beat');
+    await watch.return();
+  });
+
   test('a handler can reuse the buffer of a best-effort send', async () => {
     await using network = await openNetwork({ join: ['n1'] });
     await network.awaitConverged();

@@ -2438,14 +2438,9 @@ type ListMessagesRequest struct {
 	// Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
 	// expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
 	// while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
-	WaitTimeout *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
-	// Optional. The `watch_id` of a WatchRumors stream that the client is about to read. The wait then also ends, with a
-	// nonempty `next_page_token`, if that stream has ended or has more than `best_effort_count` best-effort messages.
-	WatchId string `protobuf:"bytes,6,opt,name=watch_id,json=watchId,proto3" json:"watch_id,omitempty"`
-	// Optional. The number of best-effort messages that the client has read from the stream with `watch_id`.
-	BestEffortCount uint64 `protobuf:"varint,7,opt,name=best_effort_count,json=bestEffortCount,proto3" json:"best_effort_count,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	WaitTimeout   *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMessagesRequest) Reset() {
@@ -2511,20 +2506,6 @@ func (x *ListMessagesRequest) GetWaitTimeout() *durationpb.Duration {
 		return x.WaitTimeout
 	}
 	return nil
-}
-
-func (x *ListMessagesRequest) GetWatchId() string {
-	if x != nil {
-		return x.WatchId
-	}
-	return ""
-}
-
-func (x *ListMessagesRequest) GetBestEffortCount() uint64 {
-	if x != nil {
-		return x.BestEffortCount
-	}
-	return 0
 }
 
 // Response message for NodeService.ListMessages.
@@ -2634,11 +2615,8 @@ type WatchRumorsRequest struct {
 	// Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
 	// field if the caller cannot move to another node.
 	IgnoreFullDisk *bool `protobuf:"varint,6,opt,name=ignore_full_disk,json=ignoreFullDisk,proto3,oneof" json:"ignore_full_disk,omitempty"`
-	// Optional. A random string of up to 64 characters that identifies this stream in `ListMessagesRequest.watch_id`. A
-	// client needs the ID only if it waits for best-effort messages with ListMessages. Use a new ID for each stream.
-	WatchId       string `protobuf:"bytes,7,opt,name=watch_id,json=watchId,proto3" json:"watch_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WatchRumorsRequest) Reset() {
@@ -2711,13 +2689,6 @@ func (x *WatchRumorsRequest) GetIgnoreFullDisk() bool {
 		return *x.IgnoreFullDisk
 	}
 	return false
-}
-
-func (x *WatchRumorsRequest) GetWatchId() string {
-	if x != nil {
-		return x.WatchId
-	}
-	return ""
 }
 
 // Response message for NodeService.WatchRumors.
@@ -6961,16 +6932,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
 	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
-	"\x05topic\x18\x04 \x01(\tR\x05topic\"\xad\x02\n" +
+	"\x05topic\x18\x04 \x01(\tR\x05topic\"\xe6\x01\n" +
 	"\x13ListMessagesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
 	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
-	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\x12\x19\n" +
-	"\bwatch_id\x18\x06 \x01(\tR\awatchId\x12*\n" +
-	"\x11best_effort_count\x18\a \x01(\x04R\x0fbestEffortCount\"\xea\x01\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xea\x01\n" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
@@ -6978,15 +6947,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\vexplanation\x18\x04 \x01(\tR\vexplanation\x12!\n" +
 	"\ttruncated\x18\x05 \x01(\bH\x00R\ttruncated\x88\x01\x01B\f\n" +
 	"\n" +
-	"_truncated\"\xe3\x02\n" +
+	"_truncated\"\xc8\x02\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
 	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12(\n" +
 	"\x10report_caught_up\x18\x05 \x01(\bR\x0ereportCaughtUp\x12-\n" +
-	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01\x12\x19\n" +
-	"\bwatch_id\x18\a \x01(\tR\awatchIdB\x13\n" +
+	"\x10ignore_full_disk\x18\x06 \x01(\bH\x00R\x0eignoreFullDisk\x88\x01\x01B\x13\n" +
 	"\x11_ignore_full_disk\"\x9f\x02\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +

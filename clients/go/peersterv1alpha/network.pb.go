@@ -10,6 +10,13 @@
 // network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
 // AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. gRPC deadlines always use real time.
 //
+// A WatchRumors stream never advances virtual time, so a client calls ListMessages with `wait_timeout` before each
+// read. To wait for best-effort messages too, which are in no log, open each stream with the metadata
+// `peerster-watch: ID`, where ID is a new random string of up to 64 letters, digits and hyphens. Send
+// `peerster-watch: ID:COUNT` with ListMessages, where COUNT is the number of best-effort messages read from the stream.
+// If the stream has more of them or has ended, the call returns an empty page with the gRPC trailer
+// `peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message.
+//
 // The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
 // If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for
 // command-line users. The following errors are common to many methods and are not repeated:
@@ -6489,7 +6496,9 @@ type HandlerCall struct {
 	// Optional. The network time that may pass until the call fails with DEADLINE_EXCEEDED.
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Optional. A description of the handler for error messages, such as "the message handler receive of n1".
-	Handler       string `protobuf:"bytes,6,opt,name=handler,proto3" json:"handler,omitempty"`
+	Handler string `protobuf:"bytes,6,opt,name=handler,proto3" json:"handler,omitempty"`
+	// Optional. The value of the `peerster-watch` metadata.
+	Watch         *string `protobuf:"bytes,7,opt,name=watch,proto3,oneof" json:"watch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6562,6 +6571,13 @@ func (x *HandlerCall) GetTimeout() *durationpb.Duration {
 func (x *HandlerCall) GetHandler() string {
 	if x != nil {
 		return x.Handler
+	}
+	return ""
+}
+
+func (x *HandlerCall) GetWatch() string {
+	if x != nil && x.Watch != nil {
+		return *x.Watch
 	}
 	return ""
 }
@@ -6872,7 +6888,9 @@ type CallResult struct {
 	// The encoded response messages. A unary call that succeeds has exactly one.
 	Responses [][]byte `protobuf:"bytes,1,rep,name=responses,proto3" json:"responses,omitempty"`
 	// The error with which the call ended, if any.
-	Error         *CallError `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	Error *CallError `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	// True if the call ended with the `peerster-watch-ready` trailer.
+	WatchReady    *bool `protobuf:"varint,3,opt,name=watch_ready,json=watchReady,proto3,oneof" json:"watch_ready,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6919,6 +6937,13 @@ func (x *CallResult) GetError() *CallError {
 		return x.Error
 	}
 	return nil
+}
+
+func (x *CallResult) GetWatchReady() bool {
+	if x != nil && x.WatchReady != nil {
+		return *x.WatchReady
+	}
+	return false
 }
 
 // The status of a failed operation, as gRPC would report it.
@@ -11393,14 +11418,16 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\apayload\"3\n" +
 	"\aLogLine\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\tR\x05level\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\xbb\x01\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xe0\x01\n" +
 	"\vHandlerCall\x12\x17\n" +
 	"\atask_id\x18\x01 \x01(\rR\x06taskId\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x18\n" +
 	"\arequest\x18\x04 \x01(\fR\arequest\x123\n" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x18\n" +
-	"\ahandler\x18\x06 \x01(\tR\ahandler\"\xb7\x03\n" +
+	"\ahandler\x18\x06 \x01(\tR\ahandler\x12\x19\n" +
+	"\x05watch\x18\a \x01(\tH\x00R\x05watch\x88\x01\x01B\b\n" +
+	"\x06_watch\"\xb7\x03\n" +
 	"\x14RunEventLoopResponse\x124\n" +
 	"\x05state\x18\x01 \x01(\v2\x1e.peerster.v1alpha.NetworkStateR\x05state\x126\n" +
 	"\x05batch\x18\x02 \x01(\v2 .peerster.v1alpha.LoopEventBatchR\x05batch\x126\n" +
@@ -11419,11 +11446,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"LoopOpened\x12\x12\n" +
 	"\x04seed\x18\x01 \x01(\x04R\x04seed\x12H\n" +
-	"\x12virtual_start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x10virtualStartTime\"]\n" +
+	"\x12virtual_start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x10virtualStartTime\"\x93\x01\n" +
 	"\n" +
 	"CallResult\x12\x1c\n" +
 	"\tresponses\x18\x01 \x03(\fR\tresponses\x121\n" +
-	"\x05error\x18\x02 \x01(\v2\x1b.peerster.v1alpha.CallErrorR\x05error\"S\n" +
+	"\x05error\x18\x02 \x01(\v2\x1b.peerster.v1alpha.CallErrorR\x05error\x12$\n" +
+	"\vwatch_ready\x18\x03 \x01(\bH\x00R\n" +
+	"watchReady\x88\x01\x01B\x0e\n" +
+	"\f_watch_ready\"S\n" +
 	"\tCallError\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
@@ -12353,6 +12383,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*BestEffortSend_Text)(nil),
 		(*BestEffortSend_Data)(nil),
 	}
+	file_peerster_v1alpha_network_proto_msgTypes[77].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{
 		(*RunEventLoopResponse_Opened)(nil),
 		(*RunEventLoopResponse_Result)(nil),
@@ -12361,6 +12392,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_Error)(nil),
 		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
+	file_peerster_v1alpha_network_proto_msgTypes[81].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[84].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
 		(*LoopEvent_Stopped)(nil),

@@ -10,6 +10,13 @@
 // network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
 // AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. gRPC deadlines always use real time.
 //
+// A WatchRumors stream never advances virtual time, so a client calls ListMessages with `wait_timeout` before each
+// read. To wait for best-effort messages too, which are in no log, open each stream with the metadata
+// `peerster-watch: ID`, where ID is a new random string of up to 64 letters, digits and hyphens. Send
+// `peerster-watch: ID:COUNT` with ListMessages, where COUNT is the number of best-effort messages read from the stream.
+// If the stream has more of them or has ended, the call returns an empty page with the gRPC trailer
+// `peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message.
+//
 // The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
 // If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for
 // command-line users. The following errors are common to many methods and are not repeated:

@@ -46,6 +46,20 @@ def test_repeated_sends_need_no_request_of_their_own(
     assert sum(request.HasField("call") for request in requests) == 1
 
 
+def test_handler_waits_on_a_watch_for_its_message(create_network: StartNetwork) -> None:
+    network = create_network(None, nodes=2, join="n1")
+    network.await_converged()
+    received: list[object] = []
+
+    def application(app: Application) -> None:
+        send(app, "beat")
+        received.append(next(watch).text)
+
+    with network["n2"].watch(advance_time=True) as watch, EventLoop(network) as loop:
+        loop.start(application, "n1")
+    assert received == ["beat"]
+
+
 def test_invalid_send_fails_in_the_handler(create_network: StartNetwork) -> None:
     def application(app: Application) -> None:
         send(app, "valid")

@@ -11,8 +11,8 @@ import {
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromGrpcError, type PeersterError } from './errors.js';
 
-type Call = Pick<HandlerCall, 'method' | 'node' | 'request'>;
-type Reply = { readonly responses: readonly Uint8Array[]; readonly error: PeersterError | undefined };
+type Call = Pick<HandlerCall, 'method' | 'node' | 'request' | 'watch'>;
+type Reply = Omit<CallResult, 'error'> & { readonly error: PeersterError | undefined };
 /** Performs a SendMessage call of a handler to the named node. `call` makes the call over the loop's stream. */
 type Send = (
   node: string,

@@ -1,7 +1,7 @@
 // Connections that open on first use, so that a program that only emulates networks never loads gRPC. A lazy
 // connection also tracks its calls and cancels them when it is closed.
 
-import { type CallOptions, type Metadata, Status } from 'nice-grpc-common';
+import { type CallOptions, Metadata, Status } from 'nice-grpc-common';
 import {
   NodeServiceDefinition,
   SendMessageRequest,
@@ -12,6 +12,7 @@ import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { CLIENT_CLOSED, explainTimeout, PeersterError, requireRealNextTick } from './errors.js';
 import { handlerContext, type Invocation, reportState, runningLoops } from './handler-calls.js';
+import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from './watch-metadata.js';
 
 const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
 
@@ -92,7 +93,10 @@ function createLazyClient<Client extends object>(
       if (handler === undefined) return yield* callDirectly(request, options);
       options.signal?.throwIfAborted();
       const bytes = requestType.encode(requestType.fromPartial(request as never) as never).finish();
-      const { responses, error } = await handler.call({ method: path, node: encodeURIComponent(node), request: bytes });
+      const watch = options.metadata?.get(WATCH_METADATA_KEY);
+      const call = { method: path, node: encodeURIComponent(node), request: bytes, watch };
+      const { responses, error, watchReady } = await handler.call(call);
+      if (watchReady) options.onTrailer?.(Metadata({ [WATCH_READY_TRAILER_KEY]: 'true' }));
       for (const response of responses) yield responseType.decode(response);
       if (error !== undefined) throw error;
       return undefined;

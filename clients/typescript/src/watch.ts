@@ -8,7 +8,7 @@
 // deterministic. The stream itself therefore never advances time; a blocking ListMessages call does, and only
 // during a foreground wait. See "Watches and virtual time" in clients/README.md.
 
-import { type CallOptions, Status } from 'nice-grpc-common';
+import { type CallOptions, Metadata, Status } from 'nice-grpc-common';
 import type {
   MessageFilter,
   NodeMessage,
@@ -28,6 +28,7 @@ import {
   RESUBSCRIBE_TIMEOUT_MS,
   STALL_TIMEOUT_MS,
 } from './timeouts.js';
+import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from './watch-metadata.js';
 
 /** Options for `Node.watch` and `Network.watch`. */
 export interface WatchOptions {
@@ -190,7 +191,7 @@ class WatchState implements StreamState {
   hasSubscribed = false;
   isVirtual = false;
   /** Identifies the current stream and its read best-effort messages, so that a long poll can wait for the next one. */
-  stream = { watchId: '', bestEffortCount: 0n };
+  stream = { watchId: '', bestEffortCount: 0 };
   private readonly deduplicator: Deduplicator;
 
   constructor({ from, resumeToken = '' }: WatchOptions) {
@@ -245,12 +246,12 @@ async function* openStream(
   const deadline = new StreamDeadline(state, options);
   const { callOptions } = deadline;
   const watchId = crypto.randomUUID();
-  state.stream = { watchId, bestEffortCount: 0n };
+  state.stream = { watchId, bestEffortCount: 0 };
   let isOpen = false;
   try {
     for await (const response of connection.node.watchRumors(
-      { ...state.start, filter, progressInterval, watchId },
-      callOptions,
+      { ...state.start, filter, progressInterval },
+      { ...callOptions, metadata: Metadata({ [WATCH_METADATA_KEY]: watchId }) },
     )) {
       deadline.clear();
       isOpen = true;
@@ -295,18 +296,25 @@ async function awaitNextMessage(
   options: CallOptions,
 ): Promise<void> {
   const request = {
-    ...state.stream,
     pageToken: state.start.resumeToken,
     pageSize: 1,
     filter,
     waitTimeout: toDuration(timeout),
   };
-  const page = await connection.node.listMessages(request, options).catch((error: unknown) => {
-    // The node may have restarted with a new log. The stream reports that case.
-    if (error instanceof PeersterError && error.reason === 'RESUME_TOKEN_EXPIRED') return undefined;
-    throw error;
-  });
-  if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || options.signal?.aborted) return;
+  const metadata = Metadata({ [WATCH_METADATA_KEY]: `${state.stream.watchId}:${state.stream.bestEffortCount}` });
+  let isReady = false;
+  const onTrailer = (trailer: Metadata): void => {
+    isReady = trailer.has(WATCH_READY_TRAILER_KEY);
+  };
+  const page = await connection.node
+    .listMessages(request, { ...options, metadata, onTrailer })
+    .catch((error: unknown) => {
+      // The node may have restarted with a new log. The stream reports that case.
+      if (error instanceof PeersterError && error.reason === 'RESUME_TOKEN_EXPIRED') return undefined;
+      throw error;
+    });
+  if (isReady || page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || options.signal?.aborted)
+    return;
   if (state.isVirtual) throw virtualTimeoutError('no message arrived', timeout, page.explanation);
   throw timeoutError(timeout, page.explanation);
 }

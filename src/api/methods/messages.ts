@@ -5,6 +5,7 @@
 // asked for. Only best-effort messages, which are in no log, wait in a bounded queue.
 
 import type { CallContext } from 'nice-grpc-common';
+import { WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
@@ -23,7 +24,7 @@ import { type EntryFilter, isTruncated, LogReader, readPage } from '../../node/l
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
-import { BestEffortCounter } from '../best-effort-counter.js';
+import { BestEffortCounter, readWatchPosition, type WatchPosition } from '../best-effort-counter.js';
 import { findAccount } from '../call-budget.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
@@ -56,19 +57,23 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
   const { truncated } = page;
   const timeout = toMilliseconds(request.waitTimeout, 'wait_timeout');
+  const watch = readWatchPosition(call);
+  let isWatchReady = false;
   const isEmpty = (): boolean => page.messages.length === 0 && page.nextPageToken === '';
   const hasMore = async (): Promise<boolean> => {
     page = await listPage(context, { ...request, pageToken: page.resumeToken }, call);
-    if (isEmpty() && canReadWatch(context, request)) page = { ...page, nextPageToken: page.resumeToken };
+    isWatchReady = isEmpty() && canReadWatch(context, watch);
+    if (isWatchReady) return true;
     // In virtual time, this call may be the only one that lets time advance until the disk recovers.
     if (isEmpty() && timeout > 0 && !control.clock.isVirtual) checkCanDeliver(context);
     return !isEmpty();
   };
   if (isEmpty()) {
     const wait = { ...toWaitOptions({}, call), timeout };
-    const stopListening = BestEffortCounter.onChange(request, () => notifier.wakeAll());
+    const stopListening = BestEffortCounter.onChange(watch, () => notifier.wakeAll());
     await awaitChange(control, notifier, hasMore, wait).finally(stopListening);
   }
+  if (isWatchReady) call.trailer.set(WATCH_READY_TRAILER_KEY, 'true');
   return { ...page, truncated };
 };
 
@@ -76,10 +81,8 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
  * Returns whether the watch that a poll names has a best-effort message or its end to report. A full disk would also end
  * the client's next watch, so the poll then keeps waiting.
  */
-function canReadWatch({ log }: ReadonlyServiceContext, request: ListMessagesRequest): boolean {
-  return (
-    BestEffortCounter.hasUnread(request) || (BestEffortCounter.hasEnded(request) && log.durable?.full === undefined)
-  );
+function canReadWatch({ log }: ReadonlyServiceContext, watch: WatchPosition): boolean {
+  return BestEffortCounter.hasUnread(watch) || (BestEffortCounter.hasEnded(watch) && log.durable?.full === undefined);
 }
 
 /** Throws DISK_FULL if the node cannot save new messages, so that a caller that would wait for them moves on. */
@@ -163,7 +166,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     request.resumeToken === ''
       ? { position: request.fromBeginning ? log.oldest : log.end, logReset: false }
       : await resumeAfter(context, request.resumeToken, filter, signal);
-  const counter = BestEffortCounter.open(request.watchId);
+  const counter = BestEffortCounter.open(readWatchPosition(call));
   const group = context.watchGroups.join(filter);
   const reader = new LogReader(context, start.position, signal);
   const { waiter } = reader;

@@ -6,10 +6,11 @@
 // its own restart.
 
 import { setTimeout } from 'node:timers/promises';
-import type { CallContext } from 'nice-grpc-common';
+import { type CallContext, Metadata } from 'nice-grpc-common';
 import { createNotices, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
-import { BestEffortCounter } from '../../api/best-effort-counter.js';
+import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
+import { BestEffortCounter, readWatchPosition, type WatchPosition } from '../../api/best-effort-counter.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { toEntryFilter } from '../../api/messages/log-messages.js';
@@ -212,7 +213,7 @@ class AllNodesWatch {
     const { signal } = this.call;
     const { engine, closing } = this.hosted;
     const wake = (): void => this.waiter.wake();
-    this.counter = BestEffortCounter.open(this.request.watchId);
+    this.counter = BestEffortCounter.open(readWatchPosition(this.call));
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
@@ -369,17 +370,17 @@ class AllNodesWatch {
     const name = engine.names[node] as string;
     const token = this.tokens.get(name) ?? '';
     const start = { resumeToken: token, fromBeginning: token === '' && this.isFromBeginning };
-    const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
-      nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
-    const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
     // An emulated node counts its best-effort messages itself, so that the clock stops at the instant of their arrival.
-    const watchId = engine.time.isVirtual ? this.request.watchId : '';
-    for await (const response of client.watchRumors({ ...this.request, ...start, watchId, ignoreFullDisk: true })) {
+    const call = engine.time.isVirtual ? this.call : withoutWatchId(this.call);
+    const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
+      nodeRoutes.to(node).call(path, bytes, { ...call, signal });
+    const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
+    for await (const response of client.watchRumors({ ...this.request, ...start, ignoreFullDisk: true })) {
       const hasJoinedLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
       // Return so that the stream is reopened.
       if (signal.aborted || hasJoinedLate) return;
-      if (watchId === '' && response.event?.$case === 'batch')
+      if (!engine.time.isVirtual && response.event?.$case === 'batch')
         this.counter?.add(response.event.value.messages.filter(({ bestEffort }) => bestEffort).length);
       await this.enqueue(node, name, response);
     }
@@ -423,8 +424,8 @@ function isNodeStopped(error: unknown): boolean {
 }
 
 /**
- * Waits until some node has a message after `page_token`, and signals this with a nonempty `next_page_token`. An
- * emulated network advances only up to that message.
+ * Waits until some node has a message after `page_token`, and signals this with the `peerster-watch-ready` trailer.
+ * An emulated network advances only up to that message.
  */
 async function awaitMessage(
   hosted: WatchedNetwork,
@@ -436,17 +437,22 @@ async function awaitMessage(
     throw invalidRequest('cannot list the messages of all nodes; watch them from the beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const hasMessage = engine.time.isVirtual
-    ? await engine.time.until(makeUnreadCheck(engine, request), limit, AbortSignal.any([call.signal, hosted.closing]))
+    ? await engine.time.until(
+        makeUnreadCheck(engine, request, readWatchPosition(call)),
+        limit,
+        AbortSignal.any([call.signal, hosted.closing]),
+      )
     : await awaitBatch(hosted, request, call, limit);
   const resumeToken = request.pageToken === '' ? INITIAL_TOKEN : request.pageToken;
-  return { messages: [], nextPageToken: hasMessage ? resumeToken : '', resumeToken, explanation: '' };
+  if (hasMessage) call.trailer.set(WATCH_READY_TRAILER_KEY, 'true');
+  return { messages: [], nextPageToken: '', resumeToken, explanation: '' };
 }
 
 /**
  * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
  * evaluation scans only the entries that were added since the previous one.
  */
-function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest): () => boolean {
+function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest, watch: WatchPosition): () => boolean {
   const { pageToken, filter } = poll;
   const tokens = parseResumeTokens(pageToken, engine);
   // In the course mode, the watch that accompanies this call refuses a topic.
@@ -474,7 +480,14 @@ function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest): () => b
     });
   let hasMessage = false;
   // Remember a positive result, because later evaluations skip the entries that were already scanned.
-  return () => (hasMessage ||= BestEffortCounter.hasUnread(poll) || hasMore());
+  return () => (hasMessage ||= BestEffortCounter.hasUnread(watch) || hasMore());
+}
+
+/** Returns the context for an internal stream whose messages must not count toward the client's watch. */
+function withoutWatchId(call: CallContext): CallContext {
+  const metadata = Metadata(call.metadata);
+  metadata.delete(WATCH_METADATA_KEY);
+  return { ...call, metadata };
 }
 
 async function awaitBatch(
@@ -483,11 +496,12 @@ async function awaitBatch(
   call: CallContext,
   limit: number,
 ): Promise<boolean> {
-  if (BestEffortCounter.hasUnread(poll)) return true;
+  const watch = readWatchPosition(call);
+  if (BestEffortCounter.hasUnread(watch)) return true;
   const { pageToken, filter } = poll;
   const controller = new AbortController();
-  const stopListening = BestEffortCounter.onChange(poll, () => {
-    if (BestEffortCounter.hasUnread(poll)) controller.abort();
+  const stopListening = BestEffortCounter.onChange(watch, () => {
+    if (BestEffortCounter.hasUnread(watch)) controller.abort();
   });
   const cancelTimer = SYSTEM_CLOCK.after(limit, () => controller.abort());
   const signal = AbortSignal.any([call.signal, controller.signal]);
@@ -497,9 +511,9 @@ async function awaitBatch(
     filter,
   });
   try {
-    for await (const { event } of new AllNodesWatch(hosted, request, { ...call, signal }).responses())
+    for await (const { event } of new AllNodesWatch(hosted, request, { ...withoutWatchId(call), signal }).responses())
       if (event?.$case === 'batch') return true;
-    return BestEffortCounter.hasUnread(poll);
+    return BestEffortCounter.hasUnread(watch);
   } finally {
     stopListening();
     cancelTimer();

@@ -52,6 +52,8 @@ function createTransport(
       headers: Object.entries(headers),
       signal: signal === undefined ? controller.signal : AbortSignal.any([signal, controller.signal]),
     });
+    for (const [key, values] of options.metadata ?? [])
+      if (!context.metadata.has(key)) context.metadata.set(key, values);
     try {
       yield* (methods.get(path) as RpcMethod).call(requests, context);
     } catch (error) {

@@ -19,6 +19,17 @@ async function read(all: NodeClient, count: number, request: Partial<WatchRumors
   return messages;
 }
 
+/** Waits for a message after `pageToken`, and returns whether the trailer reports one. */
+async function poll(all: NodeClient, pageToken: string, ms: number): Promise<boolean> {
+  let isReady = false;
+  const page = await all.listMessages(
+    { pageToken, waitTimeout: toDuration(ms) },
+    { onTrailer: (trailer) => void (isReady = trailer.has('peerster-watch-ready')) },
+  );
+  expect(page.nextPageToken).toBe('');
+  return isReady;
+}
+
 function deliveries(messages: readonly NodeMessage[]): string[] {
   return messages.map(({ node, text }) => `${text} at ${node}`).sort((a, b) => (a < b ? -1 : 1));
 }
@@ -46,9 +57,7 @@ test('ListMessages for all nodes advances virtual time only until the next unrea
   await node('n1').sendMessage({ text: 'a' });
   const times: unknown[] = [];
   for (const count of [1, 2, 3]) {
-    expect(
-      (await node('*').listMessages({ pageToken: resumeToken, waitTimeout: toDuration(9_000) })).nextPageToken,
-    ).toBe(resumeToken);
+    expect(await poll(node('*'), resumeToken, 9_000)).toBe(true);
     times.push((await networks.getNetwork({})).network?.time);
     resumeToken = (await read(node('*'), count, { fromBeginning: true })).at(-1)?.resumeToken ?? '';
   }
@@ -68,11 +77,10 @@ test('a watch of all nodes sends a progress update when it skips duplicate messa
   await networks.awaitConverged({}); // n3 receives the message a second time.
   const reset = { kind: MessageKind.MESSAGE_KIND_RESET, node: 'n3' };
   expect((await responses.next()).value?.event).toMatchObject({ value: { messages: [reset] } });
-  for (let pageToken = 'unread'; pageToken !== ''; ) {
+  for (let isReady = true; isReady; ) {
     const { value } = await responses.next();
     expect(value?.event?.$case).toBe('progress'); // Progress must arrive immediately, not after the usual ten seconds.
-    pageToken = (await node('*').listMessages({ pageToken: value?.resumeToken ?? '', waitTimeout: toDuration(1_000) }))
-      .nextPageToken;
+    isReady = await poll(node('*'), value?.resumeToken ?? '', 1_000);
   }
   await responses.return?.();
 });

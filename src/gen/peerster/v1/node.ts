@@ -1213,16 +1213,7 @@ export interface ListMessagesRequest {
    * expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
    * while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
    */
-  waitTimeout:
-    | Duration
-    | undefined;
-  /**
-   * Optional. The `watch_id` of a WatchRumors stream that the client is about to read. The wait then also ends, with a
-   * nonempty `next_page_token`, if that stream has ended or has more than `best_effort_count` best-effort messages.
-   */
-  watchId: string;
-  /** Optional. The number of best-effort messages that the client has read from the stream with `watch_id`. */
-  bestEffortCount: bigint;
+  waitTimeout: Duration | undefined;
 }
 
 /** Response message for NodeService.ListMessages. */
@@ -1284,14 +1275,7 @@ export interface WatchRumorsRequest {
    * Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
    * field if the caller cannot move to another node.
    */
-  ignoreFullDisk?:
-    | boolean
-    | undefined;
-  /**
-   * Optional. A random string of up to 64 characters that identifies this stream in `ListMessagesRequest.watch_id`. A
-   * client needs the ID only if it waits for best-effort messages with ListMessages. Use a new ID for each stream.
-   */
-  watchId: string;
+  ignoreFullDisk?: boolean | undefined;
 }
 
 /** Response message for NodeService.WatchRumors. */
@@ -5056,15 +5040,7 @@ export const MessageFilter: MessageFns<MessageFilter> = {
 };
 
 function createBaseListMessagesRequest(): ListMessagesRequest {
-  return {
-    pageSize: 0,
-    pageToken: "",
-    filter: undefined,
-    newestFirst: false,
-    waitTimeout: undefined,
-    watchId: "",
-    bestEffortCount: 0n,
-  };
+  return { pageSize: 0, pageToken: "", filter: undefined, newestFirst: false, waitTimeout: undefined };
 }
 
 export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
@@ -5083,15 +5059,6 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     }
     if (message.waitTimeout !== undefined) {
       Duration.encode(message.waitTimeout, writer.uint32(42).fork()).join();
-    }
-    if (message.watchId !== "") {
-      writer.uint32(50).string(message.watchId);
-    }
-    if (message.bestEffortCount !== 0n) {
-      if (BigInt.asUintN(64, message.bestEffortCount) !== message.bestEffortCount) {
-        throw new globalThis.Error("value provided for field message.bestEffortCount of type uint64 too large");
-      }
-      writer.uint32(56).uint64(message.bestEffortCount);
     }
     return writer;
   },
@@ -5149,22 +5116,6 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
             message.waitTimeout = Duration.decode(reader, reader.uint32());
             continue;
           }
-          case 6: {
-            if (tag !== 50) {
-              break;
-            }
-
-            message.watchId = reader.string();
-            continue;
-          }
-          case 7: {
-            if (tag !== 56) {
-              break;
-            }
-
-            message.bestEffortCount = reader.uint64() as bigint;
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5200,16 +5151,6 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
         : isSet(object.wait_timeout)
         ? Duration.fromJSON(object.wait_timeout)
         : undefined,
-      watchId: isSet(object.watchId)
-        ? globalThis.String(object.watchId)
-        : isSet(object.watch_id)
-        ? globalThis.String(object.watch_id)
-        : "",
-      bestEffortCount: isSet(object.bestEffortCount)
-        ? BigInt(object.bestEffortCount)
-        : isSet(object.best_effort_count)
-        ? BigInt(object.best_effort_count)
-        : 0n,
     };
   },
 
@@ -5230,12 +5171,6 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     if (message.waitTimeout !== undefined) {
       obj.waitTimeout = Duration.toJSON(message.waitTimeout);
     }
-    if (message.watchId !== "") {
-      obj.watchId = message.watchId;
-    }
-    if (message.bestEffortCount !== 0n) {
-      obj.bestEffortCount = message.bestEffortCount.toString();
-    }
     return obj;
   },
 
@@ -5253,10 +5188,6 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     message.waitTimeout = (object.waitTimeout !== undefined && object.waitTimeout !== null)
       ? Duration.fromPartial(object.waitTimeout)
       : undefined;
-    message.watchId = object.watchId ?? "";
-    message.bestEffortCount = (object.bestEffortCount !== undefined && object.bestEffortCount !== null)
-      ? BigInt(object.bestEffortCount)
-      : 0n;
     return message;
   },
 };
@@ -5412,7 +5343,6 @@ function createBaseWatchRumorsRequest(): WatchRumorsRequest {
     progressInterval: undefined,
     reportCaughtUp: false,
     ignoreFullDisk: undefined,
-    watchId: "",
   };
 }
 
@@ -5435,9 +5365,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     }
     if (message.ignoreFullDisk !== undefined) {
       writer.uint32(48).bool(message.ignoreFullDisk);
-    }
-    if (message.watchId !== "") {
-      writer.uint32(58).string(message.watchId);
     }
     return writer;
   },
@@ -5503,14 +5430,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
             message.ignoreFullDisk = reader.bool();
             continue;
           }
-          case 7: {
-            if (tag !== 58) {
-              break;
-            }
-
-            message.watchId = reader.string();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5551,11 +5470,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
         : isSet(object.ignore_full_disk)
         ? globalThis.Boolean(object.ignore_full_disk)
         : undefined,
-      watchId: isSet(object.watchId)
-        ? globalThis.String(object.watchId)
-        : isSet(object.watch_id)
-        ? globalThis.String(object.watch_id)
-        : "",
     };
   },
 
@@ -5579,9 +5493,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.ignoreFullDisk !== undefined) {
       obj.ignoreFullDisk = message.ignoreFullDisk;
     }
-    if (message.watchId !== "") {
-      obj.watchId = message.watchId;
-    }
     return obj;
   },
 
@@ -5600,7 +5511,6 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
       : undefined;
     message.reportCaughtUp = object.reportCaughtUp ?? false;
     message.ignoreFullDisk = object.ignoreFullDisk ?? undefined;
-    message.watchId = object.watchId ?? "";
     return message;
   },
 };

@@ -47,6 +47,13 @@ export const protobufFileName = "peerster/v1alpha/network.proto";
  * network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
  * AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. gRPC deadlines always use real time.
  *
+ * A WatchRumors stream never advances virtual time, so a client calls ListMessages with `wait_timeout` before each
+ * read. To wait for best-effort messages too, which are in no log, open each stream with the metadata
+ * `peerster-watch: ID`, where ID is a new random string of up to 64 letters, digits and hyphens. Send
+ * `peerster-watch: ID:COUNT` with ListMessages, where COUNT is the number of best-effort messages read from the stream.
+ * If the stream has more of them or has ended, the call returns an empty page with the gRPC trailer
+ * `peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message.
+ *
  * The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
  * If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for
  * command-line users. The following errors are common to many methods and are not repeated:
@@ -2030,6 +2037,8 @@ export interface HandlerCall {
     | undefined;
   /** Optional. A description of the handler for error messages, such as "the message handler receive of n1". */
   handler: string;
+  /** Optional. The value of the `peerster-watch` metadata. */
+  watch?: string | undefined;
 }
 
 /** Response message for NetworkService.RunEventLoop. */
@@ -2110,7 +2119,11 @@ export interface CallResult {
   /** The encoded response messages. A unary call that succeeds has exactly one. */
   responses: Uint8Array[];
   /** The error with which the call ended, if any. */
-  error: CallError | undefined;
+  error:
+    | CallError
+    | undefined;
+  /** True if the call ended with the `peerster-watch-ready` trailer. */
+  watchReady?: boolean | undefined;
 }
 
 /** The status of a failed operation, as gRPC would report it. */
@@ -12326,7 +12339,15 @@ export const LogLine: MessageFns<LogLine> = {
 };
 
 function createBaseHandlerCall(): HandlerCall {
-  return { taskId: 0, method: "", node: "", request: new Uint8Array(0), timeout: undefined, handler: "" };
+  return {
+    taskId: 0,
+    method: "",
+    node: "",
+    request: new Uint8Array(0),
+    timeout: undefined,
+    handler: "",
+    watch: undefined,
+  };
 }
 
 export const HandlerCall: MessageFns<HandlerCall> = {
@@ -12348,6 +12369,9 @@ export const HandlerCall: MessageFns<HandlerCall> = {
     }
     if (message.handler !== "") {
       writer.uint32(50).string(message.handler);
+    }
+    if (message.watch !== undefined) {
+      writer.uint32(58).string(message.watch);
     }
     return writer;
   },
@@ -12413,6 +12437,14 @@ export const HandlerCall: MessageFns<HandlerCall> = {
             message.handler = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.watch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12437,6 +12469,7 @@ export const HandlerCall: MessageFns<HandlerCall> = {
       request: isSet(object.request) ? bytesFromBase64(object.request) : new Uint8Array(0),
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
       handler: isSet(object.handler) ? globalThis.String(object.handler) : "",
+      watch: isSet(object.watch) ? globalThis.String(object.watch) : undefined,
     };
   },
 
@@ -12460,6 +12493,9 @@ export const HandlerCall: MessageFns<HandlerCall> = {
     if (message.handler !== "") {
       obj.handler = message.handler;
     }
+    if (message.watch !== undefined) {
+      obj.watch = message.watch;
+    }
     return obj;
   },
 
@@ -12476,6 +12512,7 @@ export const HandlerCall: MessageFns<HandlerCall> = {
       ? Duration.fromPartial(object.timeout)
       : undefined;
     message.handler = object.handler ?? "";
+    message.watch = object.watch ?? undefined;
     return message;
   },
 };
@@ -12907,7 +12944,7 @@ export const LoopOpened: MessageFns<LoopOpened> = {
 };
 
 function createBaseCallResult(): CallResult {
-  return { responses: [], error: undefined };
+  return { responses: [], error: undefined, watchReady: undefined };
 }
 
 export const CallResult: MessageFns<CallResult> = {
@@ -12917,6 +12954,9 @@ export const CallResult: MessageFns<CallResult> = {
     }
     if (message.error !== undefined) {
       CallError.encode(message.error, writer.uint32(18).fork()).join();
+    }
+    if (message.watchReady !== undefined) {
+      writer.uint32(24).bool(message.watchReady);
     }
     return writer;
   },
@@ -12950,6 +12990,14 @@ export const CallResult: MessageFns<CallResult> = {
             message.error = CallError.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.watchReady = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12968,6 +13016,11 @@ export const CallResult: MessageFns<CallResult> = {
         ? object.responses.map((e: any) => bytesFromBase64(e))
         : [],
       error: isSet(object.error) ? CallError.fromJSON(object.error) : undefined,
+      watchReady: isSet(object.watchReady)
+        ? globalThis.Boolean(object.watchReady)
+        : isSet(object.watch_ready)
+        ? globalThis.Boolean(object.watch_ready)
+        : undefined,
     };
   },
 
@@ -12978,6 +13031,9 @@ export const CallResult: MessageFns<CallResult> = {
     }
     if (message.error !== undefined) {
       obj.error = CallError.toJSON(message.error);
+    }
+    if (message.watchReady !== undefined) {
+      obj.watchReady = message.watchReady;
     }
     return obj;
   },
@@ -12991,6 +13047,7 @@ export const CallResult: MessageFns<CallResult> = {
     message.error = (object.error !== undefined && object.error !== null)
       ? CallError.fromPartial(object.error)
       : undefined;
+    message.watchReady = object.watchReady ?? undefined;
     return message;
   },
 };

@@ -2,6 +2,7 @@
 
 import { type CallContext, Metadata, Status } from 'nice-grpc-common';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
+import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from '../../../../clients/typescript/src/watch-metadata.js';
 import { getRequiredScope } from '../../../api/access/method-scopes.js';
 import { requireScope } from '../../../api/access/scope.js';
 import { DEADLINE_METADATA_KEY, decodePercentEncoding } from '../../../api/call-context.js';
@@ -153,7 +154,7 @@ export class HandlerCalls {
     const responses: Uint8Array[] = [];
     try {
       for await (const response of method.call(call.request, context)) responses.push(response);
-      return { responses, error: undefined };
+      return { responses, error: undefined, watchReady: context.trailer.has(WATCH_READY_TRAILER_KEY) || undefined };
     } catch (error) {
       const timeout = { code: Status.DEADLINE_EXCEEDED, message: 'Deadline exceeded', details: new Uint8Array() };
       return { responses, error: hasTimedOut ? timeout : toCallError(error, context) };
@@ -170,10 +171,11 @@ export class HandlerCalls {
     return method;
   }
 
-  private createContext({ node }: HandlerCall, signal: AbortSignal): CallContext {
+  private createContext({ node, watch }: HandlerCall, signal: AbortSignal): CallContext {
     const metadata = Metadata(this.stream.metadata).set(NETWORK_METADATA_KEY, encodeURIComponent(this.hosted.name));
     metadata.delete(DEADLINE_METADATA_KEY);
     if (node !== '') metadata.set(NODE_METADATA_KEY, encodeURIComponent(decodePercentEncoding(node)));
+    if (watch) metadata.set(WATCH_METADATA_KEY, watch.replace(/[^ -~]/g, '?')); // Metadata must be printable ASCII.
     return { metadata, signal, peer: this.stream.peer, header: Metadata(), trailer: Metadata(), sendHeader: () => {} };
   }
 

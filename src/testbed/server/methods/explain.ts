@@ -5,6 +5,7 @@
 // `withExplanations` therefore also records the SendMessage and DownloadFile calls that pass through the server.
 
 import { type CallContext, Metadata, ServerError } from 'nice-grpc-common';
+import { WATCH_READY_TRAILER_KEY } from '../../../../clients/typescript/src/watch-metadata.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
 import type { NodeRoute } from '../../../api/node-route.js';
 import { createServiceClient } from '../../../api/rpc-method.js';
@@ -282,7 +283,8 @@ async function* explainEmptyWait(
   const isAwaited = toPrivateMessagePredicate(node, request.filter);
   for await (const bytes of forward()) {
     const mayExplain = hosted.tracer.messages.length > 0 || hosted.network.reusedIds.isReusePossible;
-    const page = mayExplain ? ListMessagesResponse.decode(bytes) : undefined;
+    const page =
+      mayExplain && !call.trailer.has(WATCH_READY_TRAILER_KEY) ? ListMessagesResponse.decode(bytes) : undefined;
     if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '') yield bytes;
     else {
       const undelivered = findUndeliveredMessages(hosted, call, isAwaited, MAX_LISTED_ON_TIMEOUT);

@@ -35,6 +35,9 @@ Out = TypeVar("Out")
 
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
+WATCH_METADATA_KEY = "peerster-watch"
+"""Ties a ListMessages call to a stream. See the overview in network.proto."""
+_WATCH_READY_TRAILER_KEY = "peerster-watch-ready"
 _STATE_TRAILER_KEY = "peerster-network-state-bin"
 
 
@@ -68,6 +71,10 @@ class TunneledCall:
             return self._decode(result.responses.pop(0))
         raise to_rpc_error(result.error) if result.HasField("error") else StopAsyncIteration
 
+    @property
+    def is_watch_ready(self) -> bool:
+        return self._result is not None and self._result.watch_ready
+
     def cancel(self) -> None:
         self._result = CallResult()
 
@@ -93,17 +100,35 @@ async def call(
     with translate_errors(timeout_message):
         if (handler := current_handler.get()) and (reply := await handler.call(method, request, metadata, timeout)):
             return cast(Out, reply)
-        await _flush_loop()
-        invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
         try:
-            response, trailers = await invoke(method, request, metadata, timeout)
+            response, _ = await _call_directly(method, request, metadata, timeout)
         except TimeoutError:
             raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, timeout_message) from None
-        except grpc.RpcError as error:
-            _report_state(getattr(error, "trailing_metadata", tuple)())
-            raise
-        _report_state(trailers)
         return response
+
+
+async def poll_watch(method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata) -> tuple[Out, bool]:
+    """Makes a long poll without a deadline. Returns the response, and whether the watch's stream is ready to read."""
+    with translate_errors():
+        if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
+            return await tunneled.next(None), tunneled.is_watch_ready
+        response, trailers = await _call_directly(method, request, metadata, None)
+        return response, any(key == _WATCH_READY_TRAILER_KEY for key, _ in trailers or ())
+
+
+async def _call_directly(
+    method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None
+) -> tuple[Out, Any]:
+    """Makes a unary call outside the stream of any event loop, and returns its response and its trailers."""
+    await _flush_loop()
+    invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
+    try:
+        response, trailers = await invoke(method, request, metadata, timeout)
+    except grpc.RpcError as error:
+        _report_state(getattr(error, "trailing_metadata", tuple)())
+        raise
+    _report_state(trailers)
+    return response, trailers
 
 
 async def _flush_loop() -> None:

@@ -32,7 +32,14 @@ from peerster._clock import monotonic_ns
 from peerster._log_capture import capture_logs, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
 from peerster._responses import convert
-from peerster.aio._channel import Metadata, TunneledCall, current_flush, current_handler, state_listeners
+from peerster.aio._channel import (
+    WATCH_METADATA_KEY,
+    Metadata,
+    TunneledCall,
+    current_flush,
+    current_handler,
+    state_listeners,
+)
 from peerster.aio._event_sources import SECOND_NS, NetworkSource, NodeSource
 from peerster.aio._fiber import Fiber
 from peerster.aio._grpc import Lock, Result, call_if_sync, resolve
@@ -213,6 +220,7 @@ class _Invocation:
             task_id=self.task_id,
             method=f"/{method.containing_service.full_name}/{method.name}",
             node=dict(metadata).get("peerster-node", ""),
+            watch=dict(metadata).get(WATCH_METADATA_KEY),
             request=request.SerializeToString(),
             timeout=None if timeout is None else to.duration(timeout),
             handler=self.description,

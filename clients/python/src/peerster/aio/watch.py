@@ -24,7 +24,7 @@ from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration
 from peerster._responses import convert
 from peerster._resume import Backoff, ResumeState
-from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Stream, call
+from peerster.aio._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY, In, Metadata, Stream, call, poll_watch
 from peerster.aio._grpc import BACKGROUND_HINT, FOREGROUND_HINT, NodeStub, is_foreground, sleep
 from peerster.errors import PeersterError, timed_out
 from peerster.models import MemberChange, MemberSnapshot, Message
@@ -200,12 +200,12 @@ class _ReconnectingWatch(AsyncIterator[_Item], Generic[_Item, _Response]):
                 raise timed_out(deadline) from None
 
     async def _replace_stream(
-        self, method: UnaryStreamMultiCallable[In, _Response], request: In, deadline: Deadline
+        self, method: UnaryStreamMultiCallable[In, _Response], request: In, deadline: Deadline, metadata: Metadata = ()
     ) -> _Response:
         """Closes the current stream, if any, opens a new stream and returns its first response."""
         if self._responses is not None:
             self._responses.close()
-        responses = self._responses = Stream.open(method, request, self._metadata)
+        responses = self._responses = Stream.open(method, request, self._metadata + metadata)
         if self._closed:  # Another thread closed the watch before this stream was assigned.
             responses.close()
         return await responses.read(deadline)
@@ -237,6 +237,7 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         self._resume = resume
         resume.request.progress_interval.CopyFrom(duration(STALL_TIMEOUT_SECONDS / HEARTBEATS_PER_STALL_TIMEOUT))
         self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
+        self._stream_id = ""  # Identifies the current stream in the calls that advance virtual time.
         self._best_effort_count = 0  # Number of best-effort messages that have been read from the current stream.
 
     async def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> pb.WatchRumorsResponse:
@@ -259,14 +260,14 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         request = pb.ListMessagesRequest(
             page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(timeout)
         )
-        request.watch_id, request.best_effort_count = start.watch_id, self._best_effort_count
+        metadata = (*self._metadata, (WATCH_METADATA_KEY, f"{self._stream_id}:{self._best_effort_count}"))
         try:
-            page = await call(self._rpc.ListMessages, request, self._metadata, None)
+            page, is_ready = await poll_watch(self._rpc.ListMessages, request, metadata)
         except PeersterError as error:
             if error.reason == "RESUME_TOKEN_EXPIRED":  # The node restarted with a new log. The stream will report it.
                 return
             raise
-        if not page.messages and not page.next_page_token:
+        if not is_ready and not page.messages and not page.next_page_token:
             raise _virtual_timeout_error(timeout, page.explanation)
 
     async def _read_response(
@@ -289,8 +290,9 @@ class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
         raise timed_out(deadline, page.explanation)
 
     async def _subscribe(self, deadline: Deadline) -> None:
-        self._resume.request.watch_id, self._best_effort_count = uuid.uuid4().hex, 0
-        first = await self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
+        self._stream_id, self._best_effort_count = uuid.uuid4().hex, 0
+        metadata = ((WATCH_METADATA_KEY, self._stream_id),)
+        first = await self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline, metadata)
         self._virtual = first.subscribed.virtual_time
         self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
         self._buffer.extend(convert(Message, message) for message in self._resume.read(first))

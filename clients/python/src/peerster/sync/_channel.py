@@ -36,6 +36,9 @@ Out = TypeVar("Out")
 
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
+WATCH_METADATA_KEY = "peerster-watch"
+"""Ties a ListMessages call to a stream. See the overview in network.proto."""
+_WATCH_READY_TRAILER_KEY = "peerster-watch-ready"
 _STATE_TRAILER_KEY = "peerster-network-state-bin"
 
 
@@ -69,6 +72,10 @@ class TunneledCall:
             return self._decode(result.responses.pop(0))
         raise to_rpc_error(result.error) if result.HasField("error") else StopIteration
 
+    @property
+    def is_watch_ready(self) -> bool:
+        return self._result is not None and self._result.watch_ready
+
     def cancel(self) -> None:
         self._result = CallResult()
 
@@ -94,17 +101,35 @@ def call(
     with translate_errors(timeout_message):
         if (handler := current_handler.get()) and (reply := handler.call(method, request, metadata, timeout)):
             return cast(Out, reply)
-        _flush_loop()
-        invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
         try:
-            response, trailers = invoke(method, request, metadata, timeout)
+            response, _ = _call_directly(method, request, metadata, timeout)
         except TimeoutError:
             raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, timeout_message) from None
-        except grpc.RpcError as error:
-            _report_state(getattr(error, "trailing_metadata", tuple)())
-            raise
-        _report_state(trailers)
         return response
+
+
+def poll_watch(method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata) -> tuple[Out, bool]:
+    """Makes a long poll without a deadline. Returns the response, and whether the watch's stream is ready to read."""
+    with translate_errors():
+        if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, None)):
+            return tunneled.next(None), tunneled.is_watch_ready
+        response, trailers = _call_directly(method, request, metadata, None)
+        return response, any(key == _WATCH_READY_TRAILER_KEY for key, _ in trailers or ())
+
+
+def _call_directly(
+    method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None
+) -> tuple[Out, Any]:
+    """Makes a unary call outside the stream of any event loop, and returns its response and its trailers."""
+    _flush_loop()
+    invoke = call_without_deadline if is_wall_clock_faked() else call_with_deadline
+    try:
+        response, trailers = invoke(method, request, metadata, timeout)
+    except grpc.RpcError as error:
+        _report_state(getattr(error, "trailing_metadata", tuple)())
+        raise
+    _report_state(trailers)
+    return response, trailers
 
 
 def _flush_loop() -> None:

@@ -1316,8 +1316,6 @@ class ListMessagesRequest(google.protobuf.message.Message):
     FILTER_FIELD_NUMBER: builtins.int
     NEWEST_FIRST_FIELD_NUMBER: builtins.int
     WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
-    WATCH_ID_FIELD_NUMBER: builtins.int
-    BEST_EFFORT_COUNT_FIELD_NUMBER: builtins.int
     page_size: builtins.int
     """Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
     1,000. A page can be shorter because its size is also limited to about 1 MiB.
@@ -1328,12 +1326,6 @@ class ListMessagesRequest(google.protobuf.message.Message):
     """
     newest_first: builtins.bool
     """Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing."""
-    watch_id: builtins.str
-    """Optional. The `watch_id` of a WatchRumors stream that the client is about to read. The wait then also ends, with a
-    nonempty `next_page_token`, if that stream has ended or has more than `best_effort_count` best-effort messages.
-    """
-    best_effort_count: builtins.int
-    """Optional. The number of best-effort messages that the client has read from the stream with `watch_id`."""
     @property
     def filter(self) -> global___MessageFilter:
         """Optional. The criteria that messages must match. If unset, all messages are returned."""
@@ -1353,11 +1345,9 @@ class ListMessagesRequest(google.protobuf.message.Message):
         filter: global___MessageFilter | None = ...,
         newest_first: builtins.bool = ...,
         wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
-        watch_id: builtins.str = ...,
-        best_effort_count: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["best_effort_count", b"best_effort_count", "filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout", "watch_id", b"watch_id"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]) -> None: ...
 
 global___ListMessagesRequest = ListMessagesRequest
 
@@ -1420,7 +1410,6 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
     REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
     IGNORE_FULL_DISK_FIELD_NUMBER: builtins.int
-    WATCH_ID_FIELD_NUMBER: builtins.int
     resume_token: builtins.str
     """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
@@ -1436,10 +1425,6 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     ignore_full_disk: builtins.bool
     """Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
     field if the caller cannot move to another node.
-    """
-    watch_id: builtins.str
-    """Optional. A random string of up to 64 characters that identifies this stream in `ListMessagesRequest.watch_id`. A
-    client needs the ID only if it waits for best-effort messages with ListMessages. Use a new ID for each stream.
     """
     @property
     def filter(self) -> global___MessageFilter:
@@ -1460,10 +1445,9 @@ class WatchRumorsRequest(google.protobuf.message.Message):
         progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
         report_caught_up: builtins.bool = ...,
         ignore_full_disk: builtins.bool | None = ...,
-        watch_id: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token", "watch_id", b"watch_id"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]) -> typing.Literal["ignore_full_disk"] | None: ...
 
 global___WatchRumorsRequest = WatchRumorsRequest

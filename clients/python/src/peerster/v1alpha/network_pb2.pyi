@@ -13,6 +13,13 @@ Network time is the time since a network was created, expressed as a google.prot
 network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
 AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. gRPC deadlines always use real time.
 
+A WatchRumors stream never advances virtual time, so a client calls ListMessages with `wait_timeout` before each
+read. To wait for best-effort messages too, which are in no log, open each stream with the metadata
+`peerster-watch: ID`, where ID is a new random string of up to 64 letters, digits and hyphens. Send
+`peerster-watch: ID:COUNT` with ListMessages, where COUNT is the number of best-effort messages read from the stream.
+If the stream has more of them or has ended, the call returns an empty page with the gRPC trailer
+`peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message.
+
 The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
 If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for
 command-line users. The following errors are common to many methods and are not repeated:
@@ -3143,6 +3150,7 @@ class HandlerCall(google.protobuf.message.Message):
     REQUEST_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
     HANDLER_FIELD_NUMBER: builtins.int
+    WATCH_FIELD_NUMBER: builtins.int
     task_id: builtins.int
     """Required. The task of the event that is being handled."""
     method: builtins.str
@@ -3153,6 +3161,8 @@ class HandlerCall(google.protobuf.message.Message):
     """Optional. The encoded request message."""
     handler: builtins.str
     """Optional. A description of the handler for error messages, such as "the message handler receive of n1"."""
+    watch: builtins.str
+    """Optional. The value of the `peerster-watch` metadata."""
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The network time that may pass until the call fails with DEADLINE_EXCEEDED."""
@@ -3166,9 +3176,11 @@ class HandlerCall(google.protobuf.message.Message):
         request: builtins.bytes = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
         handler: builtins.str = ...,
+        watch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["handler", b"handler", "method", b"method", "node", b"node", "request", b"request", "task_id", b"task_id", "timeout", b"timeout"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_watch", b"_watch", "timeout", b"timeout", "watch", b"watch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_watch", b"_watch", "handler", b"handler", "method", b"method", "node", b"node", "request", b"request", "task_id", b"task_id", "timeout", b"timeout", "watch", b"watch"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_watch", b"_watch"]) -> typing.Literal["watch"] | None: ...
 
 global___HandlerCall = HandlerCall
 
@@ -3306,6 +3318,9 @@ class CallResult(google.protobuf.message.Message):
 
     RESPONSES_FIELD_NUMBER: builtins.int
     ERROR_FIELD_NUMBER: builtins.int
+    WATCH_READY_FIELD_NUMBER: builtins.int
+    watch_ready: builtins.bool
+    """True if the call ended with the `peerster-watch-ready` trailer."""
     @property
     def responses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
         """The encoded response messages. A unary call that succeeds has exactly one."""
@@ -3319,9 +3334,11 @@ class CallResult(google.protobuf.message.Message):
         *,
         responses: collections.abc.Iterable[builtins.bytes] | None = ...,
         error: global___CallError | None = ...,
+        watch_ready: builtins.bool | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["error", b"error"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["error", b"error", "responses", b"responses"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_watch_ready", b"_watch_ready", "error", b"error", "watch_ready", b"watch_ready"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_watch_ready", b"_watch_ready", "error", b"error", "responses", b"responses", "watch_ready", b"watch_ready"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_watch_ready", b"_watch_ready"]) -> typing.Literal["watch_ready"] | None: ...
 
 global___CallResult = CallResult
 
