@@ -6,4 +6,5 @@ lint:
 breaking:
   use: [FILE]
   # The option ignore_unstable_packages would also accept a file that moves from peerster.v1 to an unstable package.
-  ignore: [google, grpc, peerster/v1alpha]
+  # scripts/check/breaking-changes.mjs checks gossip.proto with the rule set WIRE instead.
+  ignore: [google, grpc, peerster/v1alpha, peerster/v1/gossip.proto]

@@ -55,6 +55,19 @@ describe('breaking change check', () => {
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining('package changed') });
   });
 
+  test.for([
+    ['reserved 1;', 0, ''],
+    ['', 1, 'without reserving the number'],
+    ['uint32 simple = 1;', 1, 'changed type'],
+  ] as const)(
+    'replacing a packet field with "%s" exits with status %i',
+    { tags: ['slow'] },
+    ([field, status, message]) => {
+      replaceInProto('v1/gossip.proto', 'SimpleMessage simple = 1;', field);
+      expect(runCheck()).toEqual({ status, output: expect.stringContaining(message) });
+    },
+  );
+
   test('the breaking change check fails if the baseline is missing', () => {
     rmSync(join(directory, BASELINE));
     expect(runCheck()).toEqual({ status: 1, output: expect.stringContaining(`${BASELINE} is missing`) });
