@@ -51,6 +51,9 @@ export const protobufFileName = "peerster/v1/node.proto";
  *
  * This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
  * tolerate values that they do not know.
+ *
+ * The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
+ * may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
  */
 
 /** The type of a message in a node's log. */
@@ -520,7 +523,7 @@ export function searchEndReasonToJSON(object: SearchEndReason): string {
   }
 }
 
-/** The type of a protocol event in a node's trace. */
+/** Experimental. The type of a protocol event in a node's trace. */
 export enum EventKind {
   /** EVENT_KIND_UNSPECIFIED - Default value. Indicates that the field is not set. */
   EVENT_KIND_UNSPECIFIED = 0,
@@ -795,8 +798,8 @@ export interface NodeMessage {
    */
   resumeToken: string;
   /**
-   * The name of the node that accepted the message. Set only if the call addresses all nodes of a network with
-   * `peerster-node: *`.
+   * Experimental. The name of the node that accepted the message. Set only if the call addresses all nodes of a network
+   * with `peerster-node: *`.
    */
   node: string;
   /**
@@ -1231,9 +1234,9 @@ export interface ListMessagesResponse {
    */
   resumeToken: string;
   /**
-   * A human-readable explanation of why matching private messages have not reached the node, and of reused IDs under
-   * which the node is missing a message. Only a network server sets this field, and only if `wait_timeout` expired.
-   * See NetworkService.Explain.
+   * Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
+   * reused IDs under which the node is missing a message. Only a network server sets this field, and only if
+   * `wait_timeout` expired. See NetworkService.Explain.
    */
   explanation: string;
   /**
@@ -1310,8 +1313,8 @@ export interface Subscribed {
    */
   logReset: boolean;
   /**
-   * True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
-   * example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
+   * Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
+   * waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
    */
   virtualTime: boolean;
   /**
@@ -1361,13 +1364,13 @@ export interface Heartbeat {
 /** A heartbeat that WatchRumors sends while the stream is idle. */
 export interface WatchProgress {
   /**
-   * A description of a matching message that would arrive if virtual time advanced. Set only in an emulated network,
-   * and only if no fault blocks the message.
+   * Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
+   * emulated network, and only if no fault blocks the message.
    */
   pendingMessage: string;
   /**
-   * The real time for which the heartbeats of this stream have reported a pending message without any change in virtual
-   * time. A growing value indicates that no client is advancing the clock.
+   * Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
+   * change in virtual time. A growing value indicates that no client is advancing the clock.
    */
   stallDuration: Duration | undefined;
 }
@@ -1535,7 +1538,7 @@ export interface WatchMembersResponse {
     | undefined;
   /** The node's revision after this response (see `ListMembersResponse.revision`). */
   revision: string;
-  /** True if the node runs in an emulated network (see `Subscribed.virtual_time`). */
+  /** Experimental. True if the node runs in an emulated network (see `Subscribed.virtual_time`). */
   virtualTime: boolean;
 }
 
@@ -1966,7 +1969,7 @@ export interface WatchEventsResponse {
     | undefined;
 }
 
-/** A protocol event in a node's trace. The event type determines which fields are set. */
+/** Experimental. A protocol event in a node's trace. The event type determines which fields are set. */
 export interface TraceEvent {
   /** The type of the event. */
   kind: EventKind;

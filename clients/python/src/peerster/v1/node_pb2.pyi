@@ -37,6 +37,9 @@ In every enum, the UNSPECIFIED value means that the field is not set. Each field
 
 This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
 tolerate values that they do not know.
+
+The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
+may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
 """
 
 import builtins
@@ -404,7 +407,7 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper):
-    """The type of a protocol event in a node's trace."""
+    """Experimental. The type of a protocol event in a node's trace."""
 
 EVENT_KIND_UNSPECIFIED: EventKind.ValueType  # 0
 """Default value. Indicates that the field is not set."""
@@ -545,8 +548,8 @@ class NodeMessage(google.protobuf.message.Message):
     ListMessages.
     """
     node: builtins.str
-    """The name of the node that accepted the message. Set only if the call addresses all nodes of a network with
-    `peerster-node: *`.
+    """Experimental. The name of the node that accepted the message. Set only if the call addresses all nodes of a network
+    with `peerster-node: *`.
     """
     epoch: builtins.str
     """The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
@@ -1371,9 +1374,9 @@ class ListMessagesResponse(google.protobuf.message.Message):
     continue without gaps or duplicates.
     """
     explanation: builtins.str
-    """A human-readable explanation of why matching private messages have not reached the node, and of reused IDs under
-    which the node is missing a message. Only a network server sets this field, and only if `wait_timeout` expired.
-    See NetworkService.Explain.
+    """Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
+    reused IDs under which the node is missing a message. Only a network server sets this field, and only if
+    `wait_timeout` expired. See NetworkService.Explain.
     """
     truncated: builtins.bool
     """True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
@@ -1513,8 +1516,8 @@ class Subscribed(google.protobuf.message.Message):
     restored from a backup. In that case, the stream starts at the beginning of the current log.
     """
     virtual_time: builtins.bool
-    """True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
-    example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
+    """Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
+    waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
     """
     truncated: builtins.bool
     """True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
@@ -1608,13 +1611,13 @@ class WatchProgress(google.protobuf.message.Message):
     PENDING_MESSAGE_FIELD_NUMBER: builtins.int
     STALL_DURATION_FIELD_NUMBER: builtins.int
     pending_message: builtins.str
-    """A description of a matching message that would arrive if virtual time advanced. Set only in an emulated network,
-    and only if no fault blocks the message.
+    """Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
+    emulated network, and only if no fault blocks the message.
     """
     @property
     def stall_duration(self) -> google.protobuf.duration_pb2.Duration:
-        """The real time for which the heartbeats of this stream have reported a pending message without any change in virtual
-        time. A growing value indicates that no client is advancing the clock.
+        """Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
+        change in virtual time. A growing value indicates that no client is advancing the clock.
         """
 
     def __init__(
@@ -2003,7 +2006,7 @@ class WatchMembersResponse(google.protobuf.message.Message):
     revision: builtins.str
     """The node's revision after this response (see `ListMembersResponse.revision`)."""
     virtual_time: builtins.bool
-    """True if the node runs in an emulated network (see `Subscribed.virtual_time`)."""
+    """Experimental. True if the node runs in an emulated network (see `Subscribed.virtual_time`)."""
     @property
     def snapshot(self) -> global___MemberSnapshot:
         """The complete list of members, which replaces everything that the client has received before. This is always the
@@ -3071,7 +3074,7 @@ global___WatchEventsResponse = WatchEventsResponse
 
 @typing.final
 class TraceEvent(google.protobuf.message.Message):
-    """A protocol event in a node's trace. The event type determines which fields are set."""
+    """Experimental. A protocol event in a node's trace. The event type determines which fields are set."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 

@@ -37,6 +37,9 @@ In every enum, the UNSPECIFIED value means that the field is not set. Each field
 
 This package is stable. Later versions only add methods, fields, enum values and error reasons, so clients must
 tolerate values that they do not know.
+
+The exceptions are marked "Experimental": trace events, and the fields that only the testbed sets. A minor release
+may change their meaning or stop setting them. Their names and numbers remain, so generated code still compiles.
 """
 
 import abc
