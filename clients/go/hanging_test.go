@@ -14,27 +14,29 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-// hangingClient never responds to unary calls, and confirms only the subscriptions that start at the beginning.
+// hangingClient confirms only the subscriptions that start at the beginning, and sends nothing else.
 type hangingClient struct{ pb.NodeServiceClient }
-
-func (hangingClient) ListMessages(ctx context.Context, _ *pb.ListMessagesRequest, _ ...grpc.CallOption) (*pb.ListMessagesResponse, error) {
-	<-ctx.Done()
-	return nil, ctx.Err()
-}
 
 func (hangingClient) WatchRumors(ctx context.Context, request *pb.WatchRumorsRequest, _ ...grpc.CallOption) (grpc.ServerStreamingClient[pb.WatchRumorsResponse], error) {
 	if !request.FromBeginning {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return subscribedStream{}, nil
+	return &subscribedStream{ctx: ctx}, nil
 }
 
 type subscribedStream struct {
 	grpc.ServerStreamingClient[pb.WatchRumorsResponse]
+	ctx          context.Context
+	isSubscribed bool
 }
 
-func (subscribedStream) Recv() (*pb.WatchRumorsResponse, error) {
+func (s *subscribedStream) Recv() (*pb.WatchRumorsResponse, error) {
+	if s.isSubscribed {
+		<-s.ctx.Done()
+		return nil, s.ctx.Err()
+	}
+	s.isSubscribed = true
 	return &pb.WatchRumorsResponse{Event: &pb.WatchRumorsResponse_Subscribed{Subscribed: &pb.Subscribed{}}, ResumeToken: "1"}, nil
 }
 

@@ -78,7 +78,7 @@ func (n *Node) ForceLeave(ctx context.Context, name string) error {
 // Only one goroutine may read from a MemberWatch at a time. Close may be called from any goroutine.
 type MemberWatch struct {
 	subscription
-	stream   pb.NodeService_WatchMembersClient
+	stream   *receiver[pb.WatchMembersResponse]
 	unread   *pb.WatchMembersResponse // received but not yet yielded, or nil
 	revision string                   // revision of the last response
 }
@@ -162,8 +162,9 @@ func (w *MemberWatch) subscribe() error {
 		if err != nil {
 			return err
 		}
-		w.stream = stream
-		return w.receive()
+		recv := func() (*pb.WatchMembersResponse, error) { return receiveContent(stream) }
+		w.stream = &receiver[pb.WatchMembersResponse]{recv: recv}
+		return w.store(recv())
 	})
 }
 
@@ -174,25 +175,16 @@ func (w *MemberWatch) receiveWithTimeout() error {
 	case w.streamCtx.Err() != nil:
 		return errStreamCanceled
 	case w.isVirtual && w.isForeground:
-		return w.awaitAndReceive()
+		if err := w.awaitChange(); err != nil {
+			return err
+		}
 	case w.isVirtual:
 		return w.receiveInBackground(w.receive)
-	case w.timeout > 0:
-		limit := max(w.timeout, w.timeout+resubscribeTimeout) // max guards against overflow.
-		return w.within(limit, w.timedOut(w.timeout), w.awaitAndReceive)
 	}
 	return w.receive()
 }
 
-// awaitAndReceive waits in network time until the stream has another update, and then receives the update.
-func (w *MemberWatch) awaitAndReceive() error {
-	if err := w.awaitChange(); err != nil {
-		return err
-	}
-	return w.receive()
-}
-
-// awaitChange waits in network time until the members differ from the last response.
+// awaitChange advances virtual time until the members differ from the last response.
 func (w *MemberWatch) awaitChange() error {
 	limit := cmp.Or(w.timeout, defaultVirtualTimeout)
 	request := &pb.ListMembersRequest{PageSize: 1, Revision: w.revision, WaitTimeout: durationpb.New(limit)}
@@ -206,8 +198,10 @@ func (w *MemberWatch) awaitChange() error {
 	return nil
 }
 
-func (w *MemberWatch) receive() error {
-	response, err := receiveContent(w.stream)
+func (w *MemberWatch) receive() error { return w.store(w.stream.next(&w.subscription)) }
+
+// store makes response the unread update, unless err is set. It returns err.
+func (w *MemberWatch) store(response *pb.WatchMembersResponse, err error) error {
 	if err == nil {
 		w.unread, w.revision, w.isVirtual = response, response.Revision, response.VirtualTime
 	}

@@ -35,6 +35,9 @@ const (
 	// a response.
 	resubscribeTimeout = 10 * time.Second
 
+	// explainTimeout limits the call that fetches the explanation after a read has timed out.
+	explainTimeout = 1 * time.Second
+
 	// stallTimeout is the time after which a background reader fails if its next message needs a virtual clock that is
 	// not advancing.
 	stallTimeout = 20 * time.Second

@@ -4,6 +4,8 @@
 // token belongs to a different log, the node replays its log from the beginning. The watch then delivers a reset entry
 // and filters duplicates by origin, epoch and ID.
 //
+// In real time, a watch reads only its stream, and a local timer enforces the timeout.
+//
 // On an emulated network, a foreground wait (Next) calls ListMessages with a wait timeout before each receive. That
 // call advances virtual time exactly until the next message, which keeps runs deterministic. A background reader (All)
 // only receives. See "Watches and virtual time" in clients/README.md.
@@ -36,7 +38,7 @@ import (
 type Watch struct {
 	subscription
 	request *pb.WatchRumorsRequest
-	stream  pb.NodeService_WatchRumorsClient
+	stream  *receiver[pb.WatchRumorsResponse]
 	dedup   *dedup
 	unread  []*pb.NodeMessage // received but not yet yielded; kept between calls to All
 
@@ -96,6 +98,37 @@ func (s *subscription) receiveInBackground(receive func() error) error {
 	timeout := s.timedOut(s.timeout)
 	timeout.Message += ". " + foregroundHint
 	return s.within(s.timeout-time.Since(s.readStartedAt), timeout, receive)
+}
+
+// receiver reads the responses of one stream. A timeout leaves the stream open, because a new stream would miss
+// best-effort messages and member changes.
+type receiver[T any] struct {
+	recv func() (*T, error)
+	// done is closed when the pending call to recv has set response and err. It is nil if no call is pending.
+	done     chan struct{}
+	response *T
+	err      error
+}
+
+// next returns the next response. In real time, it returns TIMED_OUT when the current read of s exceeds its timeout.
+func (r *receiver[T]) next(s *subscription) (*T, error) {
+	if s.isVirtual || s.timeout <= 0 {
+		return r.recv()
+	}
+	if r.done == nil {
+		r.done = make(chan struct{})
+		go func() {
+			r.response, r.err = r.recv()
+			close(r.done)
+		}()
+	}
+	select {
+	case <-r.done:
+		r.done = nil
+		return r.response, r.err
+	case <-time.After(s.timeout - time.Since(s.readStartedAt)):
+		return nil, s.timedOut(s.timeout)
+	}
 }
 
 // newWatch returns a watch that has the options applied and is not subscribed yet.
@@ -235,28 +268,39 @@ func (w *Watch) checkStall(progress *pb.WatchProgress) error {
 	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: message}
 }
 
-// recvWithTimeout calls recv and enforces the watch's timeout even if the server hangs. A foreground wait on an emulated
-// network has no real-time limit, because simulating the timeout can take arbitrarily long.
+// recvWithTimeout returns the next response and enforces the watch's timeout. A foreground wait on an emulated network
+// has no real-time limit, because simulating the timeout can take arbitrarily long.
 func (w *Watch) recvWithTimeout() (response *pb.WatchRumorsResponse, err error) {
 	if w.streamCtx.Err() != nil {
 		return nil, errStreamCanceled
 	}
 	if w.isVirtual && !w.isForeground {
 		err = w.receiveInBackground(func() (err error) {
-			response, err = w.stream.Recv()
+			response, err = w.stream.recv()
 			return err
 		})
 		return response, err
 	}
-	if w.isVirtual || w.timeout == 0 {
-		return w.recv()
+	if w.isVirtual {
+		if err := w.awaitMessage(); err != nil {
+			return nil, err
+		}
 	}
-	limit := max(w.timeout, w.timeout+resubscribeTimeout) // max guards against overflow.
-	err = w.within(limit, w.timedOut(w.timeout), func() (err error) {
-		response, err = w.recv()
-		return err
-	})
+	response, err = w.stream.next(&w.subscription)
+	if ReasonOf(err) == ReasonTimedOut && w.node.network != nil {
+		return nil, w.waitTimedOut(w.timeout, w.fetchExplanation())
+	}
 	return response, err
+}
+
+// fetchExplanation asks the network server why matching private messages have not arrived. It returns "" if the call
+// fails.
+func (w *Watch) fetchExplanation() string {
+	ctx, cancel := context.WithTimeout(w.ctx, explainTimeout)
+	defer cancel()
+	request := &pb.ListMessagesRequest{PageToken: w.request.ResumeToken, PageSize: 1, Filter: w.request.Filter, WaitTimeout: durationpb.New(0)}
+	page, _ := w.node.RPC.ListMessages(ctx, request)
+	return page.GetExplanation()
 }
 
 // within calls receive. If that takes longer than limit, it cancels the stream and returns timeoutErr.
@@ -269,17 +313,7 @@ func (s *subscription) within(limit time.Duration, timeoutErr error, receive fun
 	return err
 }
 
-// recv returns the next response. If the watch advances virtual time or has a timeout, recv first waits until a message
-// is available.
-func (w *Watch) recv() (*pb.WatchRumorsResponse, error) {
-	if w.isVirtual || w.timeout > 0 {
-		if err := w.awaitMessage(); err != nil {
-			return nil, err
-		}
-	}
-	return w.stream.Recv()
-}
-
+// awaitMessage advances virtual time until the stream has another message.
 func (w *Watch) awaitMessage() error {
 	limit := w.timeout
 	if limit == 0 {
@@ -374,7 +408,7 @@ func (w *Watch) openStream() (*pb.WatchRumorsResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.stream = stream
+	w.stream = &receiver[pb.WatchRumorsResponse]{recv: stream.Recv}
 	return first, nil
 }
 
@@ -415,8 +449,8 @@ func entriesOf(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 // context is done. It returns TIMED_OUT if the node is unavailable for longer than the watch's timeout, in real time.
 func (s *subscription) resume(cause error, subscribe, awaitItem func() error) error {
 	since := time.Now()
-	if !s.isVirtual && ReasonOf(wrap(cause)) == ReasonDiskFull {
-		since = s.readStartedAt // Such a node accepts every subscription, which must not restart the timeout.
+	if !s.isVirtual {
+		since = s.readStartedAt // A successful resubscription must not restart the timeout.
 	}
 	for failure := wrap(cause); failure != nil; failure = s.resubscribe(subscribe, awaitItem) {
 		var e *Error

@@ -255,10 +255,6 @@ type stallingServer struct {
 	streams atomic.Int32
 }
 
-func (*stallingServer) ListMessages(context.Context, *pb.ListMessagesRequest) (*pb.ListMessagesResponse, error) {
-	return &pb.ListMessagesResponse{NextPageToken: "1"}, nil
-}
-
 func (s *stallingServer) WatchRumors(_ *pb.WatchRumorsRequest, stream grpc.ServerStreamingServer[pb.WatchRumorsResponse]) error {
 	if s.streams.Add(1) > 1 {
 		<-stream.Context().Done()
@@ -325,4 +321,16 @@ func TestWatchWaitsForEachBestEffortMessage(t *testing.T) {
 			t.Fatalf("got %v, want the best-effort message", message)
 		}
 	}
+}
+
+func TestWatchExplainsMissingPrivateMessageInRealTime(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createNetwork(t, peerster.WithEngine(peerster.EngineLocal), peerster.WithTopology("line", 2))
+	sender, recipient := network.Node("n1"), network.Node("n2")
+	check(t, sender.AwaitMessage(ctx, must(recipient.Send(ctx, "announce a route"))(t)))
+	watch := must(recipient.Watch(ctx, peerster.WithTimeout(time.Second)))(t)
+	defer watch.Close()
+	must(network.Partition(ctx, []string{"n1"}, []string{"n2"}))(t)
+	must(sender.Send(ctx, "lost", peerster.WithDestination("n2")))(t)
+	expectTimeout(t, errorOf(watch.Next()), "n1")
 }

@@ -13,7 +13,7 @@ import { Node } from '../../clients/typescript/src/node.js';
 import { RunResult } from '../../clients/typescript/src/run-result.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
 import { checkDelivery } from '../../clients/typescript/src/testing/grade.js';
-import { watch } from '../../clients/typescript/src/watch.js';
+import { watch, watchMessages } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
   GapReason,
@@ -388,16 +388,13 @@ describe('watch', () => {
   });
 
   test.each([
-    ['watchRumors', { code: Status.UNAVAILABLE, message: 'the server did not respond within 30000 ms' }],
-    ['listMessages', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
-  ])('a watch fails if the server hangs in %s', async (method, error) => {
+    ['before', { code: Status.UNAVAILABLE, message: 'the server did not respond within 30000 ms' }],
+    ['after', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
+  ])('a watch fails if the server hangs %s its first response', async (when, error) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { connection } = scriptedConnection([method === 'watchRumors' ? [SILENCE] : [subscribed('one', 0), SILENCE]]);
-    Object.assign(connection.node, {
-      listMessages: (_: unknown, { signal }: { signal: AbortSignal }) => silence(signal),
-    });
-    const first = watch(connection, { timeout: 50 }).next();
+    const { connection } = scriptedConnection([when === 'before' ? [SILENCE] : [subscribed('one', 0), SILENCE]]);
+    const first = watchMessages(connection, { timeout: 50 }).next();
     await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(30_000)]);
   });
 

@@ -8,7 +8,6 @@ import type { Member, MemberChange, MemberSnapshot } from '../../../src/gen/peer
 import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
-import { RESUBSCRIBE_TIMEOUT_MS } from './timeouts.js';
 import {
   DEFAULT_VIRTUAL_TIMEOUT_MS,
   type InternalWatchOptions,
@@ -40,10 +39,12 @@ export function watchMemberUpdates(connection: Connection, options: MemberWatchO
   return new Subscription<MemberUpdate>(
     (each) => withReconnection(() => readUpdates(connection, state, each), state, each, noChangeError),
     options,
+    state,
+    noChangeError,
   );
 }
 
-/** Yields the updates of one WatchMembers stream, and an error for each wait that times out in network time. */
+/** Yields the updates of one WatchMembers stream, and an error for each wait that times out in virtual time. */
 async function* readUpdates(
   connection: Connection,
   state: MemberWatchState,
@@ -62,38 +63,34 @@ async function* readUpdates(
       state.revision = revision;
       if (event.$case === 'snapshot') yield { kind: 'snapshot', ...event.value };
       else yield { kind: 'change', ...event.value, member: event.value.member as Member };
-      yield* awaitChange(connection, revision, virtualTime, options, deadline);
+      if (virtualTime) yield* awaitChange(connection, revision, options, deadline);
     }
     deadline.throwIfExpired();
   } catch (error) {
     deadline.clear();
     // If the node is down, only the long poll can advance virtual time to its restart.
     if (isFirst && state.isVirtual && options.reader?.isForeground !== false && asTransientError(error) !== undefined)
-      for await (const timeout of awaitChange(connection, state.revision, true, options, deadline)) throw timeout;
+      for await (const timeout of awaitChange(connection, state.revision, options, deadline)) throw timeout;
     throw deadline.explain(error);
   } finally {
     deadline.clear();
   }
 }
 
-/** Prepares to read the change that follows `revision`. Yields an error each time that a wait for it times out. */
+/** Prepares to read an emulated node's change after `revision`. Yields an error each time that a wait times out. */
 async function* awaitChange(
   connection: Connection,
   revision: string,
-  isVirtual: boolean,
   { timeout, reader }: InternalWatchOptions,
   deadline: StreamDeadline,
 ): AsyncGenerator<PeersterError> {
-  if (!isVirtual && timeout === undefined) return;
   const ms = timeout ?? DEFAULT_VIRTUAL_TIMEOUT_MS;
   for (;;) {
-    if (isVirtual && reader?.isForeground === false) return deadline.limitBackgroundRead(reader, noChangeError);
+    if (reader?.isForeground === false) return deadline.limitBackgroundRead(reader, noChangeError);
     // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
-    if (!isVirtual) deadline.failAfter(ms + RESUBSCRIBE_TIMEOUT_MS, noChangeError(ms));
     const request = { pageSize: 1, revision, waitTimeout: toDuration(ms) };
     if ((await connection.node.listMembers(request, deadline.callOptions)).revision !== revision) return;
-    deadline.clear();
-    yield isVirtual ? virtualTimeoutError('no member changed', ms) : noChangeError(ms);
+    yield virtualTimeoutError('no member changed', ms);
   }
 }
 

@@ -294,7 +294,7 @@ export class Node implements AsyncDisposable {
    * ```
    */
   watch(options: WatchOptions = {}): StartingWatch<NodeMessage> {
-    return toStartingWatch(watchMessages(this.connection, options), (each) =>
+    return toStartingWatch(watchMessages(this.connection, options, this.lifecycle.isInNetwork), (each) =>
       withInspect(each, () => this.formatWatch()),
     );
   }

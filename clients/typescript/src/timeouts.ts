@@ -17,6 +17,9 @@ export const RESPONSE_TIMEOUT_MS = 30_000;
 /** Maximum wait for one attempt to resume a watch. A call can hang if the server exits at the moment of the call. */
 export const RESUBSCRIBE_TIMEOUT_MS = 10_000;
 
+/** Maximum wait for the call that fetches the explanation after a read has timed out. */
+export const EXPLAIN_TIMEOUT_MS = 1_000;
+
 /** Time after which a background reader fails if its next message needs a virtual clock that is not advancing. */
 export const STALL_TIMEOUT_MS = 20_000;
 

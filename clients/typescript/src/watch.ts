@@ -4,6 +4,8 @@
 // token. If the token belongs to a different log, the node replays its log from the beginning. The watch then yields a
 // reset entry, and `Deduplicator` drops the rumors that the watch has already delivered.
 //
+// In real time, a watch reads only its stream, and `Subscription` enforces the timeout with a local timer.
+//
 // In an emulated network, time must advance only while the reader waits for a message, or runs would not be
 // deterministic. The stream itself therefore never advances time; a blocking ListMessages call does, and only
 // during a foreground wait. See "Watches and virtual time" in clients/README.md.
@@ -21,6 +23,7 @@ import { fromDuration, toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
 import {
+  EXPLAIN_TIMEOUT_MS,
   MAX_BACKOFF_MS,
   MAX_TIMER_MS,
   MIN_BACKOFF_MS,
@@ -80,7 +83,10 @@ const FOREGROUND_HINT =
 /** Virtual time for which an emulated network runs during a foreground wait without a timeout. */
 export const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
 
-/** Yields a node's messages. Another call with the same `state` continues after the last message. */
+/**
+ * Yields a node's messages. Another call with the same `state` continues after the last message. For a timeout in real
+ * time, use `watchMessages`.
+ */
 export function watch(
   connection: Connection,
   options: InternalWatchOptions = {},
@@ -90,9 +96,27 @@ export function watch(
 }
 
 /** Implements `Node.watch`. */
-export function watchMessages(connection: Connection, options: InternalWatchOptions): Subscription<NodeMessage> {
+export function watchMessages(
+  connection: Connection,
+  options: InternalWatchOptions,
+  isInNetwork = false,
+): Subscription<NodeMessage> {
   const state = new WatchState(options);
-  return new Subscription((streamOptions) => watch(connection, streamOptions, state), options);
+  return new Subscription(
+    (streamOptions) => watch(connection, streamOptions, state),
+    options,
+    state,
+    async (timeout) => timeoutError(timeout, isInNetwork ? await fetchExplanation(connection, state, options) : ''),
+  );
+}
+
+/** Asks a network server why matching private messages have not arrived. Returns an empty string if the call fails. */
+function fetchExplanation(connection: Connection, { start }: WatchState, { filter }: WatchOptions): Promise<string> {
+  const request = { pageToken: start.resumeToken, pageSize: 1, filter, waitTimeout: toDuration(0) };
+  return connection.node.listMessages(request, { signal: AbortSignal.timeout(EXPLAIN_TIMEOUT_MS) }).then(
+    (page) => page.explanation,
+    () => '',
+  );
 }
 
 /** The part of a watch's state that determines how the watch reconnects. */
@@ -104,7 +128,7 @@ export interface StreamState {
 
 /**
  * Yields the items of one stream after another. Retries transient errors once the first subscription has succeeded, and
- * throws the result of `createTimeoutError` if the node is unavailable for longer than `options.timeout`.
+ * throws the result of `createTimeoutError` if an emulated node is unavailable for longer than `options.timeout`.
  */
 export async function* withReconnection<Item>(
   openNextStream: () => AsyncIterable<Item>,
@@ -125,7 +149,7 @@ export async function* withReconnection<Item>(
       const transientError = asTransientError(error);
       if (!state.hasSubscribed || transientError === undefined) throw error;
       disconnectedAt ||= Date.now();
-      if (options.timeout !== undefined && Date.now() - disconnectedAt > options.timeout)
+      if (state.isVirtual && options.timeout !== undefined && Date.now() - disconnectedAt > options.timeout)
         throw createTimeoutError(options.timeout);
       options.onDisconnected?.(transientError);
     }
@@ -143,18 +167,17 @@ export class StreamDeadline {
 
   /** Starts the timer for the stream's first response, which fails with UNAVAILABLE. */
   constructor(
-    { hasSubscribed, isVirtual }: StreamState,
+    { hasSubscribed }: StreamState,
     private readonly options: Pick<WatchOptions, 'signal' | 'timeout'>,
   ) {
-    const { signal, timeout = RESUBSCRIBE_TIMEOUT_MS } = options;
+    const { signal } = options;
     const own = this.controller.signal;
     this.callOptions = { signal: signal === undefined ? own : AbortSignal.any([signal, own]) };
-    const resubscribeMs = isVirtual ? RESUBSCRIBE_TIMEOUT_MS : Math.min(timeout, RESUBSCRIBE_TIMEOUT_MS);
-    const ms = hasSubscribed ? resubscribeMs : RESPONSE_TIMEOUT_MS;
+    const ms = hasSubscribed ? RESUBSCRIBE_TIMEOUT_MS : RESPONSE_TIMEOUT_MS;
     this.failAfter(ms, new PeersterError(Status.UNAVAILABLE, '', `the server did not respond within ${ms} ms`));
   }
 
-  failAfter(ms: number, error: PeersterError): void {
+  private failAfter(ms: number, error: PeersterError): void {
     this.timer = setTimeout(() => this.controller.abort(error), Math.min(ms, MAX_TIMER_MS));
   }
 
@@ -234,14 +257,14 @@ async function* readStream(
 
 /**
  * Opens a stream and yields its responses. Guards against a hung server: throws UNAVAILABLE if the stream does not
- * start, and `TIMED_OUT` if `timeout` expires without any response.
+ * start, and `TIMED_OUT` if `timeout` expires in an emulated network.
  */
 async function* openStream(
   connection: Connection,
   state: WatchState,
   options: InternalWatchOptions,
 ): AsyncGenerator<WatchRumorsResponse> {
-  const { filter, timeout, reader, stallTimeout = STALL_TIMEOUT_MS } = options;
+  const { filter, reader, stallTimeout = STALL_TIMEOUT_MS } = options;
   const progressInterval = toDuration(stallTimeout / HEARTBEATS_PER_STALL_TIMEOUT);
   const deadline = new StreamDeadline(state, options);
   const { callOptions } = deadline;
@@ -257,12 +280,10 @@ async function* openStream(
       isOpen = true;
       checkStall(response, options);
       yield response;
-      // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
-      if (!state.isVirtual && timeout !== undefined)
-        deadline.failAfter(timeout + RESUBSCRIBE_TIMEOUT_MS, timeoutError(timeout));
-      if (state.isVirtual && reader?.isForeground === false) deadline.limitBackgroundRead(reader, timeoutError);
-      else if (state.isVirtual || timeout !== undefined)
-        await awaitNextMessage(connection, state, options, callOptions);
+      if (!state.isVirtual) continue;
+      // A foreground wait has no real-time deadline, because the simulation may take arbitrarily long.
+      if (reader?.isForeground === false) deadline.limitBackgroundRead(reader, timeoutError);
+      else await awaitNextMessage(connection, state, options, callOptions);
     }
     deadline.throwIfExpired();
   } catch (error) {
@@ -315,8 +336,7 @@ async function awaitNextMessage(
     });
   if (isReady || page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || options.signal?.aborted)
     return;
-  if (state.isVirtual) throw virtualTimeoutError('no message arrived', timeout, page.explanation);
-  throw timeoutError(timeout, page.explanation);
+  throw virtualTimeoutError('no message arrived', timeout, page.explanation);
 }
 
 /** Returns the error for a foreground wait that has timed out in an emulated network. */
@@ -366,14 +386,21 @@ export class Subscription<Item> implements Watch<Item> {
   private readonly open: () => AsyncGenerator<Item | PeersterError, void>;
   /** Yields an error to fail one read without ending the current stream. */
   private items: AsyncGenerator<Item | PeersterError, void>;
-  /** The first result, requested in advance because a generator does not run until it is read. */
-  private first: Promise<IteratorResult<Item | PeersterError, void>> | undefined;
+  /** Ends `items` without ending the watch. */
+  private itemsController = new AbortController();
+  /**
+   * Requested results that no read is waiting for, oldest first. A read that times out leaves its result here. The
+   * first result is requested in advance, because a generator does not run until it is read.
+   */
+  private readonly pending: Promise<IteratorResult<Item | PeersterError, void>>[];
   /** Resolves `reader.started`. */
   private startReading: () => void = () => {};
 
   constructor(
     open: (options: InternalWatchOptions) => AsyncGenerator<Item | PeersterError, void>,
     private readonly options: InternalWatchOptions,
+    private readonly state: StreamState,
+    private readonly createTimeoutError: (timeout: number) => PeersterError | Promise<PeersterError>,
   ) {
     const own = this.controller.signal;
     const signal = options.signal === undefined ? own : AbortSignal.any([options.signal, own]);
@@ -385,10 +412,13 @@ export class Subscription<Item> implements Watch<Item> {
     };
     const started = new Promise<void>((resolve) => (this.startReading = resolve));
     const reader = (this.reader = { started, isForeground: true, startedAt: 0 });
-    this.open = () => open({ ...options, signal, onSubscribed, reader });
+    this.open = () => {
+      this.itemsController = new AbortController();
+      return open({ ...options, signal: AbortSignal.any([signal, this.itemsController.signal]), onSubscribed, reader });
+    };
     this.items = this.open();
-    this.first = this.items.next();
-    this.established = Promise.race([subscribed, this.first]);
+    this.pending = [this.items.next()];
+    this.established = Promise.race([subscribed, ...this.pending]);
     this.established.catch(() => {}); // The first read also reports the error.
   }
 
@@ -399,7 +429,9 @@ export class Subscription<Item> implements Watch<Item> {
   async return(): Promise<IteratorResult<Item, void>> {
     this.controller.abort();
     this.startReading();
-    await this.first;
+    await Promise.all(this.pending).catch((error: unknown) => {
+      if (!this.state.hasSubscribed) throw error;
+    });
     await this.items.return();
     return { done: true, value: undefined };
   }
@@ -413,15 +445,39 @@ export class Subscription<Item> implements Watch<Item> {
     this.reader.isForeground = this.options.advanceTime ?? isForeground;
     this.reader.startedAt = performance.now();
     this.startReading();
-    const next = this.first ?? this.items.next();
-    this.first = undefined;
+    const next = this.pending.shift() ?? this.items.next();
+    const { timeout } = this.options;
+    if (timeout !== undefined && (await this.timesOutInRealTime(next, timeout))) {
+      this.pending.push(next);
+      // A loop that fails does not call `return`, so its stream would stay open and keep the process alive.
+      if (!isForeground) this.itemsController.abort();
+      throw await this.createTimeoutError(timeout);
+    }
     const result = await next.catch((error: unknown) => {
       // A thrown error ends a generator, but a watch remains usable after a timeout.
       if (error instanceof PeersterError && error.reason === 'TIMED_OUT') this.items = this.open();
       throw error;
     });
+    if (result.done && this.itemsController.signal.aborted) {
+      this.items = this.open();
+      return this.read(isForeground);
+    }
     if (result.value instanceof PeersterError) throw result.value;
     return result as IteratorResult<Item, void>;
+  }
+
+  /** Returns whether `next` is still pending after `timeout`. The streams of an emulated network time out themselves. */
+  private async timesOutInRealTime(next: Promise<unknown>, timeout: number): Promise<boolean> {
+    if (!this.state.hasSubscribed) await this.established.catch(() => {});
+    if (this.state.isVirtual) return false;
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => resolve(true), Math.min(timeout, MAX_TIMER_MS));
+      const cancel = (): void => {
+        clearTimeout(timer);
+        resolve(false);
+      };
+      next.then(cancel, cancel);
+    });
   }
 }
 
