@@ -51,7 +51,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 		c.MayShareServer = true
 		c.BeforeClose = func() {
 			takeDigest()
-			if t.Failed() { // A deferred Close runs before the cleanup.
+			if isFailing(t) { // A deferred Close runs before the cleanup.
 				reportOnce()
 			}
 		}
@@ -68,7 +68,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	takeDigest = sync.OnceFunc(run.reserveDigest(network))
 	reportOnce = sync.OnceFunc(func() { report(t, network, configured.ServerOutput) })
 	t.Cleanup(func() {
-		if t.Failed() {
+		if isFailing(t) {
 			reportOnce()
 		}
 		if err := network.Close(); err != nil {

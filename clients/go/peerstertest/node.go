@@ -46,7 +46,7 @@ func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	}
 	t.Cleanup(func() {
 		_ = node.Close()
-		if lines := notableLines(node.Output()); t.Failed() && lines != "" {
+		if lines := notableLines(node.Output()); isFailing(t) && lines != "" {
 			t.Logf("last output of %s:\n%s", name, lines)
 		}
 	})

@@ -77,7 +77,7 @@ func currentRun(t testing.TB) *run {
 	runs.counts[name]++
 	t.Cleanup(func() {
 		r.printReplayNotice()
-		if t.Failed() {
+		if isFailing(t) {
 			r.logReplayCommand(t)
 		}
 		runs.Lock()
@@ -85,6 +85,13 @@ func currentRun(t testing.TB) *run {
 		delete(runs.active, name)
 	})
 	return r
+}
+
+// isFailing reports whether the test has failed or the calling goroutine is panicking. The testing package marks a test
+// that panics as failed only after its cleanups have run. A cleanup cannot observe the panic with recover, so isFailing
+// searches the stack.
+func isFailing(t testing.TB) bool {
+	return t.Failed() || strings.Contains(string(debug.Stack()), "\npanic(")
 }
 
 // complete fills in the engine and the seed unless the test has set them.

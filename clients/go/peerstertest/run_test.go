@@ -128,6 +128,23 @@ func TestReplayThatDiffersPrintsNoticeAndPasses(t *testing.T) {
 	}
 }
 
+func TestPanicLogsSeedTracesAndNodeOutput(t *testing.T) {
+	if *isChild {
+		peerstertest.StartNode(t, "alice")
+		peerstertest.StartNetwork(t)
+		defer peerstertest.StartNetwork(t).Close()
+		panic("on purpose")
+	}
+	child := exec.Command(os.Args[0], "-test.run="+t.Name(), "-child", "--peerster.seed=41")
+	output, _ := child.CombinedOutput()
+	removeTraces(string(output))
+	for part, want := range map[string]int{"seed 41; reproduce with: ": 1, "-seed-41.txt": 2, "last output of alice": 1} {
+		if got := strings.Count(string(output), part); got != want {
+			t.Errorf("got %q %d times, want %d:\n%s", part, got, want, output)
+		}
+	}
+}
+
 func TestFailedCreationLogsSeed(t *testing.T) {
 	setFlag(t, "peerster.seed", "41")
 	failed := &fatalTest{failedTest: failedTest{TB: t}}
