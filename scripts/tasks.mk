@@ -25,7 +25,7 @@ verify-extended:
 	$(call reject-args)
 	@$(call run-steps,$(EXTENDED_STEPS),EXTENDED=1)
 
-## Tests the clients and the Go node library on the oldest Go and Python versions that their manifests allow.
+## Tests the clients and the Go node library on the oldest Go, Python and Python packages that their manifests allow.
 ## Duration: minutes
 ## Requires: Go and Python. The old versions are downloaded unless they are on the PATH.
 verify-oldest-languages: venv

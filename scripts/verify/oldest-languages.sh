@@ -1,5 +1,6 @@
 #!/bin/sh
 # Runs the CI tests of the clients on the oldest Go and Python versions that go.mod and pyproject.toml allow.
+# The Python client also gets the oldest versions of its dependencies.
 # Requires the built program and the virtual environment that `make venv` creates.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -10,6 +11,7 @@ venv=.cache/python-oldest
 echo "Testing clients/python with Python $version"
 .cache/python/bin/uv venv --quiet --clear --python "$version" $venv
 .cache/python/bin/uv pip install --quiet --python $venv --editable './clients/python[test]'
+.cache/python/bin/uv pip install --python $venv --upgrade --resolution=lowest-direct -r clients/python/pyproject.toml
 $venv/bin/pytest clients/python --quiet --numprocesses=2 --dist=loadgroup -m 'not extended' || status=1
 
 for module in clients/go clients/go/gossipnode; do

@@ -81,7 +81,7 @@ _DOMAIN = "peerster"
 _CLIENT_CLOSED: Final = "CLIENT_CLOSED"
 _CLOSED_MESSAGE = "the client is closed"
 _CHANNEL_CLOSED = "Channel closed!"
-"""Status message that gRPC reports for a pending call when its synchronous channel is closed."""
+"""Part of the status message that gRPC reports for a pending call when its synchronous channel is closed."""
 
 
 class PeersterError(Exception):
@@ -200,7 +200,7 @@ def describe_timeout(method: str, seconds: float | None) -> str:
 def _from_rpc(error: grpc.RpcError, timeout_message: str) -> PeersterError:
     if not isinstance(error, (grpc.Call, grpc.aio.AioRpcError)):
         return PeersterError(grpc.StatusCode.UNKNOWN, str(error))
-    if error.code() == grpc.StatusCode.CANCELLED and error.details() == _CHANNEL_CLOSED:
+    if error.code() == grpc.StatusCode.CANCELLED and _CHANNEL_CLOSED in (error.details() or ""):
         return client_closed()
     if untrusted := _explain_tls_failure(error.details() or ""):
         return PeersterError(grpc.StatusCode.UNAUTHENTICATED, untrusted, "UNTRUSTED_SERVER")
