@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import threading
+from contextlib import closing
 from pathlib import Path
 
 import grpc
@@ -14,6 +15,8 @@ from peerster import Node, PeersterError, SearchEndReason, aio
 from peerster.errors import describe_timeout
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
+
+from .proxy import Proxy
 
 
 def test_start_accepts_nodes_and_addresses_as_peers(alice: Node, peerster_node: StartNode) -> None:
@@ -131,6 +134,15 @@ def test_unreachable_address_fails_instead_of_hanging() -> None:
         node.info()
     assert refused.value.code == grpc.StatusCode.UNAVAILABLE
     node.close()
+
+
+def test_new_client_does_not_inherit_the_backoff_of_another_client(alice: Node) -> None:
+    with closing(Proxy("127.0.0.1:1")) as proxy, Node(proxy.address) as old:
+        with pytest.raises(PeersterError, match="UNAVAILABLE"):
+            old.info()
+        proxy.set_target(alice.address)
+        with Node(proxy.address) as new:
+            assert new.info().name == alice.name
 
 
 def test_calls_on_a_closed_client_raise_client_closed(alice: Node) -> None:

@@ -7,6 +7,8 @@ import { CONNECT_TIMEOUT_MS, KEEP_ALIVE, MAX_BACKOFF_MS, MIN_BACKOFF_MS } from '
 const CHANNEL_OPTIONS = {
   'grpc.initial_reconnect_backoff_ms': MIN_BACKOFF_MS,
   'grpc.max_reconnect_backoff_ms': MAX_BACKOFF_MS,
+  // By default, channels to one address share a connection, so a new client would inherit an older client's backoff.
+  'grpc.use_local_subchannel_pool': 1,
   // Reports of large networks exceed gRPC's default of 4 MiB.
   'grpc.max_receive_message_length': 64 << 20,
   'grpc.enable_http_proxy': 0,

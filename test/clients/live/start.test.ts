@@ -2,10 +2,12 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { Node } from '../../../clients/typescript/src/index.js';
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
 import { ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { createClusterKeyFile } from '../../../src/node/cluster-key-file.js';
 import { requires } from '../../support/requires.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
 let directory: string;
@@ -82,4 +84,16 @@ test("a program can read the server's token only outside the sandbox", requires(
   await expect(startNetwork({ topology: 'line', nodes: 2, external })).rejects.toThrow('status 42');
   await using network = await startNetwork({ topology: 'line', nodes: 2, external: { ...external, sandboxed: true } });
   expect(network.token).toBeDefined();
+});
+
+test('a new client does not inherit the reconnect backoff of another client', async ({ onTestFinished }) => {
+  await using alice = await startNode({ name: 'alice' });
+  const proxy = new TcpProxy('127.0.0.1:1');
+  onTestFinished(() => proxy.close());
+  const address = await proxy.start();
+  await using first = Node.connect(address);
+  await expect(first.info()).rejects.toThrow(/connect/i);
+  proxy.target = alice.address;
+  await using second = Node.connect(address);
+  expect(await second.info()).toMatchObject({ name: 'alice' });
 });

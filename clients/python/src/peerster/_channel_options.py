@@ -13,6 +13,8 @@ OPTIONS = (
     # Despite its name, this option is the timeout of one connection attempt, including the handshakes.
     ("grpc.min_reconnect_backoff_ms", 20_000),
     ("grpc.max_reconnect_backoff_ms", 1_000),
+    # By default, channels to one address share a connection, so a new client would inherit an older client's backoff.
+    ("grpc.use_local_subchannel_pool", 1),
     ("grpc.max_receive_message_length", 64 << 20),
     # Ignore $http_proxy, as the other Peerster clients do.
     ("grpc.enable_http_proxy", 0),
