@@ -5,7 +5,8 @@
 OTHER_NODE_MAJORS := $(shell node scripts/lib/node-versions.mjs 2>/dev/null)
 NODE_STEPS := $(OTHER_NODE_MAJORS:%=test-node-%)
 
-TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated test-smoke test-python
+TEST_STEPS := dev-build check-format check-types test-in-process check-proto check-generated test-smoke test-python \
+	check-go-client
 ALL_STEPS := $(TEST_STEPS) check-references check-spelling check-unused check-python-style check-python-types \
 	check-go-style check-go-platforms test-slow test-python-slow test-go test-go-gossipnode test-go-grader \
 	test-go-counter test-e2e test-tutorials test-web $(NODE_STEPS) check-site
@@ -130,6 +131,12 @@ test-python: dev-build venv
 
 test-python-slow: dev-build venv
 	$(PYTEST) -m '$(if $(EXTENDED),slow or extended,slow and not extended)'
+
+# Runs one Go test. Compilation dominates this step in a fresh clone, so it omits optimizations, debug information and
+# gotestsum. Without a report, the step counts as a check. `go test` also succeeds if no test has the name, hence grep.
+check-go-client: dev-build
+	grep -q '^func TestWalkthrough(' clients/go/walkthrough_test.go
+	$(TEST_ENV) go test -C clients/go -count=1 -vet=off -gcflags='all=-N -l -dwarf=false' -timeout=50s -run '^TestWalkthrough$$'
 
 # gotestsum runs `go test` and writes a JUnit report. The version must build with the client's oldest Go.
 GOTESTSUM := .cache/go/bin/gotestsum

@@ -1,6 +1,8 @@
 // External tools that some tests need, with the commands that detect and install them.
 import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 
+const GO_CLIENT = fileURLToPath(new URL('../../clients/go', import.meta.url));
 const UNSHARE = ['unshare', '--map-root-user', '--net', '--pid', '--fork', '--mount-proc', 'true'];
 
 /**
@@ -10,7 +12,7 @@ const UNSHARE = ['unshare', '--map-root-user', '--net', '--pid', '--fork', '--mo
 const TOOLS = {
   cargo: { name: 'Cargo', probe: ['cargo', '--version'], packages: 'cargo' },
   curl: { name: 'curl', probe: ['curl', '--version'], packages: 'curl' },
-  go: { name: 'Go', probe: ['go', 'version'], packages: 'golang-go' },
+  go: { name: 'Go 1.25 or newer', probe: ['go', 'list', '-C', GO_CLIENT, '-m'], packages: 'golang-go' },
   ip: { name: 'iproute2', probe: ['ip', '-V'], packages: 'iproute2' },
   javac: { name: 'The JDK', probe: ['javac', '-version'], packages: 'default-jdk-headless' },
   make: { name: 'Make', probe: ['make', '--version'], packages: 'make' },
