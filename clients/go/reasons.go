@@ -22,6 +22,7 @@ const (
 	ReasonInvalidState         = "INVALID_STATE"
 	ReasonInvalidText          = "INVALID_TEXT"
 	ReasonMemoryBudgetExceeded = "MEMORY_BUDGET_EXCEEDED"
+	ReasonMessageDiscarded     = "MESSAGE_DISCARDED"
 	ReasonMissingScope         = "MISSING_SCOPE"
 	ReasonNameInUse            = "NAME_IN_USE"
 	ReasonNoRoute              = "NO_ROUTE"

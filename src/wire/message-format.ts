@@ -252,12 +252,13 @@ const SAVED_RANGE = new MessageFormat<SavedRange>(
 );
 
 const PROGRESS_ENTRY = new MessageFormat<ProgressEntry>(
-  { origin: '', nextId: 0, saved: [] },
+  { origin: '', nextId: 0, saved: [], discarded: [] },
   {
     origin: name(1),
     nextId: omitDefault(uint32(2)),
     saved: repeated(message(3, SAVED_RANGE)),
     retained: optional(message(4, ID_RANGE)),
+    discarded: repeated(message(5, SAVED_RANGE)),
   },
 );
 

@@ -71,7 +71,7 @@ describe('a neighbor that has skipped rumors', () => {
   const WITH_GAPS = STANDARD_CAPABILITIES | Capability.gaps;
   const report = (nextId: number, bits: number) => status([want('Me', nextId)], ALL_ORIGINS, bits);
   const offer = (firstId: number, nextId: number): Packet => {
-    const origins = [{ origin: 'Me', nextId, saved: [], retained: { from: firstId, to: nextId } }];
+    const origins = [{ origin: 'Me', nextId, saved: [], discarded: [], retained: { from: firstId, to: nextId } }];
     return { kind: 'checkpointReport', number: 1, entries: [], progress: { origins, holder: 'Bob' } };
   };
 

@@ -13,6 +13,7 @@ import {
   status,
   want,
 } from '../../src/core/protocol/packet.js';
+import type { RumorStore } from '../../src/core/rumors/rumor-store.js';
 import { rumorOrRoute } from '../support/messages.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
@@ -27,12 +28,12 @@ const range: MessageRange = {
 };
 
 function query(saved = [range]): Packet {
-  const progress = { origins: [{ origin: 'Ann', nextId: 0, saved }], holder: '' };
+  const progress = { origins: [{ origin: 'Ann', nextId: 0, saved, discarded: [] }], holder: '' };
   return { kind: 'checkpoint', number: 1, entries: [], progress };
 }
 
 function report(holder: string, saved = [range], number = 1): Packet {
-  const progress = { origins: [{ origin: 'Ann', nextId: 4, saved }], holder };
+  const progress = { origins: [{ origin: 'Ann', nextId: 4, saved, discarded: [] }], holder };
   return { kind: 'checkpointReport', number, entries: [], progress };
 }
 
@@ -89,6 +90,18 @@ describe('ProgressReporter', () => {
     const node = open().receive(a, ...messages('x', 'y', 'z'));
     node.node.rumors.setDamaged('Ann', 2, true);
     expect(confirmationsOf(node.receive(a, query()))).toEqual([]);
+  });
+
+  test.each([
+    ['has not received yet', messages('x', 'y'), undefined, []],
+    ['is repairing', messages('x', 'y', 'z'), 'damaged', []],
+    ['has skipped', messages('x', 'y', 'z'), 'skipped', [range]],
+    ['has with another payload', messages('old', 'y', 'z'), undefined, [range]],
+  ] as const)('a node reports whether it can ever confirm a message that it %s', (_, rumors, hole, discarded) => {
+    const node = open().receive(a, ...rumors);
+    (node.node.rumors as RumorStore).find('Ann')?.setHole({ from: 2, to: 3 }, hole);
+    const [answer] = node.receive(a, query()).takePackets('checkpointReport');
+    expect(answer?.packet.progress?.origins).toMatchObject([{ saved: [], discarded }]);
   });
 
   test('a node drops malformed confirmations', () => {
@@ -173,6 +186,15 @@ describe('ReplicaTracker', () => {
     expect(replicas.count()).toBe(1);
     node.wait(1_001);
     expect(replicas.count()).toBe(0);
+  });
+
+  test('a wait is futile only if the neighbors that have not discarded the messages are too few', () => {
+    const { node, replicas } = open();
+    const progress = { origins: [{ origin: 'Ann', nextId: 4, saved: [], discarded: [range] }], holder: 'Bob' };
+    node.receive(a, report('Bob'), { kind: 'checkpointReport', number: 2, entries: [], progress });
+    expect([replicas.count(), replicas.isFutile(1), replicas.isFutile(2)]).toEqual([0, false, true]);
+    node.receive(a, report('Bob'));
+    expect(replicas.isFutile(2)).toBe(false);
   });
 
   test('a new handshake clears what the neighbor has received and saved', () => {

@@ -139,8 +139,8 @@ export const MUTANTS = [
   {
     name: 'restarted-peer-counts-as-replica',
     file: 'src/core/delivery/replica-tracker.ts',
-    find: 'progress.saved?.delete(range);',
-    replace: 'continue;',
+    find: 'lastId) progress.saved?.delete(range);',
+    replace: 'lastId) continue;',
     testFile: 'test/core/replicas.test.ts',
   },
   {

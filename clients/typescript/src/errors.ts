@@ -25,6 +25,7 @@ export type ErrorReason =
   | 'INVALID_STATE'
   | 'INVALID_TEXT'
   | 'MEMORY_BUDGET_EXCEEDED'
+  | 'MESSAGE_DISCARDED'
   | 'MISSING_SCOPE'
   | 'NAME_IN_USE'
   | 'NO_ROUTE'

@@ -202,7 +202,7 @@ export class Node implements AsyncDisposable {
    *   in `data`. A private message cannot have a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
-   *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry)
+   *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry), `MESSAGE_DISCARDED` (published; do not retry)
    *   or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
    *   or `INVALID_STATE` in the course mode. `BACKLOG_FULL` (code RESOURCE_EXHAUSTED) if the node's peers or its disk
    *   did not catch up within the timeout; nothing was published, so retry after `metadata.retryAfterSeconds`.

@@ -90,7 +90,7 @@ export class MessageSender {
   /**
    * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, INVALID_STATE,
    * REQUEST_ID_REUSED, BACKLOG_FULL, TIMED_OUT, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also
-   * throw TOO_FEW_PEERS or REPLICAS_UNAVAILABLE.
+   * throw TOO_FEW_PEERS, REPLICAS_UNAVAILABLE or MESSAGE_DISCARDED.
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { destination, requestId, minReplicas, timeout } = request;
@@ -151,8 +151,8 @@ export class MessageSender {
 
   /**
    * Asks the neighbors to store a range of this node's messages, and waits until `isDone` returns true. Without a
-   * range, the neighbors are only asked which rumors they have. Throws REPLICAS_UNAVAILABLE or TIMED_OUT, or CLOSED
-   * as soon as the node starts to drain.
+   * range, the neighbors are only asked which rumors they have. Throws REPLICAS_UNAVAILABLE, MESSAGE_DISCARDED or
+   * TIMED_OUT, or CLOSED as soon as the node starts to drain.
    */
   private async awaitReplicas(
     range: MessageRange | undefined,
@@ -163,9 +163,16 @@ export class MessageSender {
     const { control, notifier } = this.context;
     const replicas = control.command((node) => node.progress.requestReplicas(range));
     let isSatisfied = false;
-    const check = (): boolean => control.query((node) => (isSatisfied = isDone(node, replicas)) || node.isDraining);
+    let isFutile = false;
+    const check = (): boolean =>
+      control.query((node) => {
+        isSatisfied = isDone(node, replicas);
+        isFutile = replicas.isFutile(minReplicas - 1);
+        return isSatisfied || isFutile || node.isDraining;
+      });
     await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel());
     if (isSatisfied) return;
+    if (range !== undefined && (isFutile || !replicas.isRetained())) throw discardedError(range, replicas, minReplicas);
     if (range === undefined) control.query((node) => node.checkAccepting());
     if (range === undefined && control.query((node) => lacksNeighbors(node, minReplicas)))
       throw control.query((node) => replicasUnavailableError(node, minReplicas));
@@ -373,6 +380,24 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Pu
 /** Returns whether a node in a named cluster has too few neighbors for `minReplicas` at the moment. */
 function lacksNeighbors({ cluster, neighbors }: Node, minReplicas: number): boolean {
   return isNamedCluster(cluster) && neighbors.length + 1 < minReplicas;
+}
+
+function discardedError(
+  { firstId, lastId }: MessageRange,
+  replicas: ReplicaRequest,
+  minReplicas: number,
+): PeersterError {
+  const isRetained = replicas.isRetained();
+  const replicaCount = Number(isRetained) + replicas.count();
+  const [subject, part] = firstId === lastId ? ['message', 'it'] : ['batch', 'some of its messages'];
+  const cause = isRetained
+    ? `too many neighbors have deleted or skipped ${part}`
+    : `this node no longer stores ${part}`;
+  return new PeersterError(
+    'MESSAGE_DISCARDED',
+    `the ${subject} was published and may have been delivered, but ${cause}, and ${replicaCount} of ${minReplicas} replicas are confirmed; do not retry this request, and raise the retention limits if this happens often`,
+    { replicaCount: String(replicaCount), id: String(lastId) },
+  );
 }
 
 function replicasUnavailableError({ neighbors, membership, settings }: Node, minReplicas: number): PeersterError {

@@ -9,6 +9,8 @@ import { type Content, contentKey } from '../protocol/content.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, type ProgressEntry, type SavedRange } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
+import type { Origin } from '../rumors/origin.js';
+import type { RumorStore } from '../rumors/rumor-store.js';
 import type { NodeComponents } from './components.js';
 import { describeHistory } from './statuses.js';
 
@@ -23,9 +25,15 @@ export class ProgressReporter {
   onQuery(number: number, asked: readonly ProgressEntry[], from: Peer): void {
     const { context, rumors } = this.parts;
     const { durable, next } = rumors.log;
-    const held = asked.map(({ origin, saved }) => ({ origin, saved: saved.filter((each) => this.has(origin, each)) }));
+    const held = asked.map(({ origin, saved }) => ({
+      origin,
+      saved: saved.filter((each) => matches(rumors.find(origin), each)),
+      discarded: saved.filter(
+        (each) => hasDiscarded(rumors, origin, each) || matches(rumors.find(origin), each) === false,
+      ),
+    }));
     const report = (isSaved: boolean): void => {
-      const origins = held.map(({ origin, saved }) => this.describe(origin, isSaved ? saved : [], from));
+      const origins = held.map((each) => this.describe(isSaved ? each : { ...each, saved: [] }, from));
       const progress = { origins, holder: context.name };
       context.outbox.send({ kind: 'checkpointReport', number, entries: [], progress }, from);
     };
@@ -39,20 +47,13 @@ export class ProgressReporter {
     });
   }
 
-  private describe(origin: string, ranges: readonly SavedRange[], peer: Peer): ProgressEntry {
+  private describe({ origin, saved: ranges, discarded }: Omit<ProgressEntry, 'nextId'>, peer: Peer): ProgressEntry {
     const { rumors, vector } = this.parts;
     const saved = ranges.filter((range) => this.retains(origin, range));
-    const entry = { origin, nextId: rumors.find(origin)?.nextId ?? 1, saved };
+    const entry = { origin, nextId: rumors.find(origin)?.nextId ?? 1, saved, discarded };
     if ((vector.capabilities & Capability.gaps) === 0) return entry;
     const { firstId, nextId } = describeHistory(this.parts, origin, LIMITS.maxRumorId, peer);
     return { ...entry, retained: { from: firstId, to: nextId } };
-  }
-
-  /** Returns whether this node has the same messages at both ends of a range. */
-  private has(name: string, { firstId, lastId, digest }: SavedRange): boolean {
-    const origin = this.parts.rumors.find(name);
-    const [first, last] = [origin?.get(firstId)?.content, origin?.get(lastId)?.content];
-    return first !== undefined && last !== undefined && rangeDigest(first, last) === digest;
   }
 
   /** Returns whether no message of a range has been skipped, damaged or discarded. */
@@ -61,6 +62,23 @@ export class ProgressReporter {
     if (origin === undefined || firstId < origin.firstRetainedId) return false;
     return origin.holes?.overlaps({ from: firstId, to: lastId + 1 }) !== true;
   }
+}
+
+/** Returns whether an origin has the same messages at both ends of a range, or undefined if an end is unavailable. */
+function matches(origin: Origin | undefined, { firstId, lastId, digest }: SavedRange): boolean | undefined {
+  const [first, last] = [origin?.get(firstId), origin?.get(lastId)];
+  if (first === undefined || last === undefined) return undefined;
+  return (
+    first.content !== undefined && last.content !== undefined && rangeDigest(first.content, last.content) === digest
+  );
+}
+
+/** Returns whether a node has deleted, skipped or lost a message of a range. A record under repair does not count. */
+export function hasDiscarded(rumors: RumorStore, name: string, { firstId, lastId }: SavedRange): boolean {
+  const origin = rumors.find(name);
+  if (origin === undefined) return rumors.declines(name, firstId + 1);
+  if (firstId < origin.firstRetainedId) return true;
+  return origin.holes?.list.some(({ kind, from, to }) => kind !== 'damaged' && from <= lastId && to > firstId) === true;
 }
 
 /** Returns the `SavedRange.digest` of a range, given the content of its first and last message. */

@@ -56,6 +56,13 @@ export interface ProgressWatch {
 export interface ReplicaRequest extends ProgressWatch {
   /** Returns the number of distinct neighbors that have recently confirmed the messages. */
   count(): number;
+  /** Returns whether this node still has all of the messages. */
+  isRetained(): boolean;
+  /**
+   * Returns whether the caller should stop waiting for `wanted` neighbors. Either too many neighbors have discarded the
+   * messages, or this node has discarded them and the neighbors have had enough time to confirm their copies.
+   */
+  isFutile(wanted: number): boolean;
 }
 
 /** The parts of the node that the tracker uses. */
@@ -334,11 +341,22 @@ export class ProgressTracker implements Timer {
     this.promptAll();
     if (range === undefined) {
       this.statusWaitCount++;
-      return { count: () => 0, cancel: () => void this.statusWaitCount-- };
+      return {
+        count: () => 0,
+        isRetained: () => true,
+        isFutile: () => false,
+        cancel: () => void this.statusWaitCount--,
+      };
     }
     const replicas = (this.replicas ??= new ReplicaTracker(this.parts));
     replicas.ranges.add(range);
-    return { count: () => replicas.count(range), cancel: () => void replicas.ranges.delete(range) };
+    const startedAt = this.parts.context.now;
+    return {
+      count: () => replicas.count(range),
+      isRetained: () => replicas.isRetained(range),
+      isFutile: (wanted) => replicas.isFutile(range, wanted, startedAt),
+      cancel: () => void replicas.ranges.delete(range),
+    };
   }
 
   private promptAll(): void {

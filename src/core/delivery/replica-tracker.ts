@@ -13,6 +13,7 @@ import type { Progress } from '../peers/progress.js';
 import type { MessageRange, ProgressEntry, SavedRange } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { NodeComponents } from './components.js';
+import { hasDiscarded } from './progress-reporter.js';
 
 /** Maintains the confirmations in the neighbors' `Progress` records. */
 export class ReplicaTracker {
@@ -32,6 +33,21 @@ export class ReplicaTracker {
     return holders.size;
   }
 
+  /** Returns whether this node can still send all messages of a range. */
+  isRetained(range: MessageRange): boolean {
+    const { rumors } = this.parts;
+    return rumors.nextIdOf(range.origin) > range.lastId && !hasDiscarded(rumors, range.origin, range);
+  }
+
+  /** See `ReplicaRequest.isFutile`. */
+  isFutile(range: MessageRange, wanted: number, startedAt: number): boolean {
+    const { context, peers } = this.parts;
+    let discardedCount = 0;
+    for (const { progress } of peers.neighbors) if (progress?.discarded?.has(range)) discardedCount++;
+    if (discardedCount > 0 && peers.count - discardedCount < wanted) return true;
+    return context.now - startedAt >= MAX_DISCARDED_WAIT_MS && !this.isRetained(range);
+  }
+
   /** Returns the ranges that a neighbor has not confirmed, or whose confirmation it should renew. */
   listUnconfirmed({ saved }: Progress): readonly MessageRange[] {
     const since = this.parts.context.now - RENEWAL_AGE_MS;
@@ -46,11 +62,19 @@ export class ReplicaTracker {
       else if (previousId <= range.lastId) progress.isPrompted = true;
   }
 
-  /** Records the ranges that the node named `holder` has saved. Returns whether a caller waits for any of them. */
-  onReport(progress: Progress, { origin, saved }: ProgressEntry, holder: string): boolean {
+  /** Records the ranges that the node named `holder` has saved or discarded. Returns whether a caller is affected. */
+  onReport(progress: Progress, { origin, saved, discarded }: ProgressEntry, holder: string): boolean {
     if (holder === this.parts.context.name) return false;
-    const keys = new Set(saved.map(keyOf));
-    return this.confirm(progress, holder, (range) => range.origin === origin && keys.has(keyOf(range)));
+    const isAmong = (listed: readonly SavedRange[]) => {
+      const keys = new Set(listed.map(keyOf));
+      return (range: MessageRange): boolean => keys.size > 0 && range.origin === origin && keys.has(keyOf(range));
+    };
+    const refused = [...this.ranges].filter(isAmong(discarded)).filter((range) => !progress.discarded?.has(range));
+    for (const range of refused) {
+      (progress.discarded ??= new WeakSet()).add(range);
+      progress.saved?.delete(range);
+    }
+    return this.confirm(progress, holder, isAmong(saved)) || refused.length > 0;
   }
 
   /**
@@ -66,8 +90,10 @@ export class ReplicaTracker {
 
   private confirm(progress: Progress, holder: string | number, isSaved: (range: MessageRange) => boolean): boolean {
     const confirmed = [...this.ranges].filter(isSaved);
-    for (const range of confirmed)
+    for (const range of confirmed) {
+      progress.discarded?.delete(range);
       (progress.saved ??= new WeakMap()).set(range, { holder, at: this.parts.context.now });
+    }
     return confirmed.length > 0;
   }
 }
@@ -81,6 +107,12 @@ function keyOf({ firstId, lastId, digest }: SavedRange): string {
  * crashed and lost the messages.
  */
 const CONFIRMATION_TTL_MS = 1_000;
+
+/**
+ * Maximum wait for replicas of messages that this node has discarded, in milliseconds. The node cannot send them any
+ * more, but a neighbor may still have them. The time allows for several lost queries.
+ */
+const MAX_DISCARDED_WAIT_MS = 10_000;
 
 /**
  * Age at which a confirmation is renewed if its caller still waits, in milliseconds. It leaves time for packet loss.

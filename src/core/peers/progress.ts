@@ -25,6 +25,8 @@ export class Progress {
   readonly received = new Map<Origin, ReceivedRange>();
   /** The latest confirmation of each range for which a caller waits. Created on first use to save memory. */
   saved: WeakMap<MessageRange, Confirmation> | undefined;
+  /** The awaited ranges that the neighbor will never confirm. Created on first use to save memory. */
+  discarded: WeakSet<MessageRange> | undefined;
   /** Whether the neighbor's last Status showed none of this node's IDs beyond those that this node has. */
   hasReported = false;
   /** Whether there is something new to ask, so that the next query waits only for the outstanding one. */

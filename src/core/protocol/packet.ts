@@ -237,6 +237,8 @@ export interface ProgressEntry {
   readonly nextId: number;
   /** In a query, the messages to confirm. In an answer, the saved messages among them. */
   readonly saved: readonly SavedRange[];
+  /** The ranges of the query that the answering node will never confirm. Empty in a query. */
+  readonly discarded: readonly SavedRange[];
   /** The last unbroken range of IDs that the answering node retains. Set only if that node has skipped rumors. */
   readonly retained?: IdRange | undefined;
 }

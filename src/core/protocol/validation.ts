@@ -160,7 +160,7 @@ function isValidHandshake(packet: Handshake): boolean {
 }
 
 function isValidProgress({ origins, holder }: ProgressMessage, isAnswer: boolean): boolean {
-  const ranges = origins.flatMap(({ saved }) => saved);
+  const ranges = origins.flatMap(({ saved, discarded }) => [...saved, ...discarded]);
   return (
     origins.length <= MAX_CHECKPOINT_ENTRIES &&
     ranges.length <= MAX_CHECKPOINT_RANGES &&

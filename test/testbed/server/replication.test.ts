@@ -105,6 +105,28 @@ test.each([NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST])(
   },
 );
 
+test.each([
+  ['reports that it has evicted it too', false, 60_000, 1_000],
+  ['is down until the timeout', true, 2_000, 2_000],
+  ['stays down', true, 60_000, 12_000],
+])('the retry of a partly evicted batch gets a final error if the neighbor %s', async (_, isDown, timeout, maxWait) => {
+  const server = await startTestServer();
+  const { networks, node } = server;
+  await networks.createNetwork(toCreateRequest({ nodes: 2, settings: { maxLogEntries: 10 }, seed: 1 }));
+  const request = { texts: ['x', 'y', 'z'], minReplicas: 2, requestId: 'r', timeout: toDuration(timeout) };
+  await node('n1').batchSendMessages(request);
+  for (let count = 0; count < 8; count++) await node('n1').sendMessage({ text: 'later', minReplicas: 2 });
+  if (isDown) await networks.crashNodes({ nodes: { names: ['n2'] } });
+  const before = await timeOf(server);
+  expect(await callError(node('n1').batchSendMessages(request))).toMatchObject({
+    code: Status.FAILED_PRECONDITION,
+    reason: 'MESSAGE_DISCARDED',
+    message: expect.stringContaining('the batch was published and may have been delivered, but this node no longer'),
+    metadata: { replicaCount: '0', id: '3' },
+  });
+  expect((await timeOf(server)) - before).toBeLessThanOrEqual(maxWait);
+});
+
 /** Starts a cluster whose members choose their neighbors. They have not joined yet. */
 async function startCluster(nodes: number): Promise<TestServer> {
   const server = await startTestServer();

@@ -180,14 +180,16 @@ const checkpointEntry = fc.record(
   },
   { requiredKeys: ['origin', 'nextId', 'ranges', 'isRefused'] },
 );
+const savedRanges = fc.array(fc.record({ firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }), { maxLength: 3 });
 const progressEntry = fc.record(
   {
     origin: name,
     nextId: uint32,
-    saved: fc.array(fc.record({ firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }), { maxLength: 3 }),
+    saved: savedRanges,
+    discarded: savedRanges,
     retained: idRange,
   },
-  { requiredKeys: ['origin', 'nextId', 'saved'] },
+  { requiredKeys: ['origin', 'nextId', 'saved', 'discarded'] },
 );
 const checkpoint: fc.Arbitrary<Checkpoint> = fc.record(
   {

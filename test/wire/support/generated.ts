@@ -105,9 +105,10 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         ...(isOnDisk && { onDisk: true }),
       }));
       const progress = packet.progress && {
-        origins: packet.progress.origins.map(({ nextId, saved, ...entry }) => ({
+        origins: packet.progress.origins.map(({ nextId, saved, discarded, ...entry }) => ({
           ...entry,
           ...(nextId > 0 && { nextId }),
+          discarded: discarded.map((range) => ({ ...range, digest: BigInt(range.digest) })),
           saved: saved.map((range) => ({ ...range, digest: BigInt(range.digest) })),
         })),
         ...(packet.progress.holder !== '' && { holder: packet.progress.holder }),

@@ -34,6 +34,7 @@ ErrorReason = Literal[
     "INVALID_STATE",
     "INVALID_TEXT",
     "MEMORY_BUDGET_EXCEEDED",
+    "MESSAGE_DISCARDED",
     "MISSING_SCOPE",
     "NAME_IN_USE",
     "NO_ROUTE",

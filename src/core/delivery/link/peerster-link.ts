@@ -337,7 +337,12 @@ export class PeersterLink extends Link implements Timer {
     const names = new Set([...ranges.map(({ origin }) => origin), ...behind.map(({ name }) => name)]);
     const origins = [...names]
       .slice(0, MAX_CHECKPOINT_ENTRIES)
-      .map((origin) => ({ origin, nextId: 0, saved: ranges.filter((range) => range.origin === origin) }));
+      .map((origin) => ({
+        origin,
+        nextId: 0,
+        saved: ranges.filter((range) => range.origin === origin),
+        discarded: [],
+      }));
     if (this.traffic !== undefined) this.traffic.query = undefined;
     const progress = { origins, holder: '' };
     this.parts.context.outbox.send({ kind: 'checkpoint', number, entries: [], progress }, this.peer);
