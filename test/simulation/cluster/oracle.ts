@@ -378,9 +378,10 @@ export class Oracle {
   }
 
   /** Returns whether a node may not count as a replica, because it has discarded a message or the ID has been reused. */
-  isDiscardedAnywhere(text: string): boolean {
+  isDiscardedAnywhere(text: string, publisher: number): boolean {
     const wanted = this.messages.get(labelOf(text)) as Message;
     if (this.idReuse.isReused(wanted)) return true;
+    if (!this.listRetained(publisher).some(({ message }) => message === wanted)) return true;
     return this.logs.some(({ entries, evictedCount }) =>
       entries.some(({ message, gap, isDamaged }, at) =>
         gap === undefined ? message === wanted && (at < evictedCount || isDamaged) : covers(gap, wanted),

@@ -516,7 +516,8 @@ class Swarm {
 
   /**
    * Requires a private message, a download and a wait for replicas to succeed, one after the other. The wait comes last
-   * because its message would refresh the routes that the faults have left behind.
+   * because its message would refresh the routes that the faults have left behind. Then requires retries of all earlier
+   * waits to end.
    */
   private async checkServices(): Promise<void> {
     const { workloads, report } = this;
@@ -539,6 +540,10 @@ class Swarm {
       const [operation] = workloads.listOwed();
       return report.fail('after healing', operation?.describe() ?? 'an operation could not start');
     }
+    workloads.retryReplicaWaits();
+    await this.waitUntil(() => workloads.listOwed().length === 0, 500);
+    for (const operation of workloads.listOwed())
+      report.fail('replicas', `a retry never ends: ${operation.describe()}`);
   }
 
   private async checkAgeLimits(): Promise<void> {

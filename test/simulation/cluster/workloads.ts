@@ -6,6 +6,7 @@ import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
 import type { Download } from '../../../src/core/files/download.js';
 import { createContent } from '../../../src/core/protocol/content.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
+import type { MessageRange } from '../../../src/core/protocol/packet.js';
 import type { Random } from '../../../src/core/protocol/random.js';
 import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
@@ -35,6 +36,7 @@ export class Workloads {
   private isStrict = false;
   private readonly pending = new Set<Operation>();
   private count = 0;
+  private readonly replicaRetries: (() => void)[] = [];
   private readonly downloads: Download[] = [];
   /** The downloads that have overlapped in time with another download. */
   private readonly contended = new Set<Download>();
@@ -136,13 +138,30 @@ export class Workloads {
     });
   }
 
-  /** Counts the replicas of a message that a node has just published. The count must never exceed the saved copies. */
+  /** Waits for replicas of a message that a node has just published. */
   awaitReplicas(node: number, id: number, text: string): void {
+    if (!this.reachability.active.includes(node)) return;
+    const content = createContent(text);
+    const { origin } = this.network.node(node);
+    const range = { origin, firstId: id, lastId: id, digest: rangeDigest(content, content) };
+    this.replicaRetries.push(() => this.requestReplicas(node, { ...range }, text, false));
+    this.requestReplicas(node, range, text, this.isStrict);
+  }
+
+  /** Repeats every wait for replicas, as a client does whose response was lost. The messages may be deleted by now. */
+  retryReplicaWaits(): void {
+    for (const retry of this.replicaRetries) retry();
+  }
+
+  /**
+   * Requires a wait to end with enough replicas or, if a node has discarded the message, with a final error. The count
+   * must never exceed the saved copies.
+   */
+  private requestReplicas(node: number, range: MessageRange, text: string, mustSucceed: boolean): void {
     const { network, oracle, report } = this;
     if (!this.reachability.active.includes(node)) return;
     const core = network.node(node);
-    const content = createContent(text);
-    const range = { origin: core.origin, firstId: id, lastId: id, digest: rangeDigest(content, content) };
+    const id = range.lastId;
     const wanted = Math.min(1 + this.random.below(2), core.neighbors.length);
     const request = network.act(node, ({ progress }) => progress.requestReplicas(range));
     report.note('replicas', `n${node} waits for ${wanted} more replicas of its message ${id}`);
@@ -150,8 +169,12 @@ export class Workloads {
       const count = request.count();
       if (count > 0 && count > oracle.countSavedCopies(text, node))
         report.fail('replicas', `n${node} counts ${count} more replicas of its message ${id}, but fewer were saved`);
-      if (this.isStrict) return count >= Math.max(1, wanted);
-      return count >= Math.min(wanted, core.neighbors.length) || oracle.isDiscardedAnywhere(text);
+      if (mustSucceed) return count >= Math.max(1, wanted);
+      if (count >= Math.min(wanted, core.neighbors.length)) return true;
+      if (!request.isFutile(wanted)) return false;
+      if (!oracle.isDiscardedAnywhere(text, node))
+        report.fail('replicas', `n${node} gives up on replicas of its message ${id}, which no node has discarded`);
+      return true;
     };
     this.add('replicas', {
       poll: () => {
