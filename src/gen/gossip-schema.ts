@@ -255,6 +255,7 @@ export const GOSSIP_SCHEMA = {
     2: ['next_id', 'uint32'],
     3: ['saved', 'MessageRange'],
     4: ['retained', 'IdRange'],
+    5: ['discarded', 'MessageRange'],
   },
   CheckpointEntry: {
     1: ['origin', 'text'],

@@ -997,7 +997,14 @@ export interface ProgressEntry {
   /** In a query, the messages to confirm. In an answer, the saved messages among them. */
   saved: MessageRange[];
   /** The last unbroken range of IDs that the answering node retains. Set only if that node has skipped rumors. */
-  retained: IdRange | undefined;
+  retained:
+    | IdRange
+    | undefined;
+  /**
+   * The ranges of the query that the answering node will never confirm, for example because retention has deleted one
+   * of their messages. Empty in a query.
+   */
+  discarded: MessageRange[];
 }
 
 /** The part of a checkpoint or a report that concerns one origin. */
@@ -6239,7 +6246,7 @@ export const ProgressMessage: MessageFns<ProgressMessage> = {
 };
 
 function createBaseProgressEntry(): ProgressEntry {
-  return { origin: undefined, nextId: undefined, saved: [], retained: undefined };
+  return { origin: undefined, nextId: undefined, saved: [], retained: undefined, discarded: [] };
 }
 
 export const ProgressEntry: MessageFns<ProgressEntry> = {
@@ -6255,6 +6262,9 @@ export const ProgressEntry: MessageFns<ProgressEntry> = {
     }
     if (message.retained !== undefined) {
       IdRange.encode(message.retained, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.discarded) {
+      MessageRange.encode(v!, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -6304,6 +6314,14 @@ export const ProgressEntry: MessageFns<ProgressEntry> = {
             message.retained = IdRange.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.discarded.push(MessageRange.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6326,6 +6344,9 @@ export const ProgressEntry: MessageFns<ProgressEntry> = {
         : undefined,
       saved: globalThis.Array.isArray(object?.saved) ? object.saved.map((e: any) => MessageRange.fromJSON(e)) : [],
       retained: isSet(object.retained) ? IdRange.fromJSON(object.retained) : undefined,
+      discarded: globalThis.Array.isArray(object?.discarded)
+        ? object.discarded.map((e: any) => MessageRange.fromJSON(e))
+        : [],
     };
   },
 
@@ -6343,6 +6364,9 @@ export const ProgressEntry: MessageFns<ProgressEntry> = {
     if (message.retained !== undefined) {
       obj.retained = IdRange.toJSON(message.retained);
     }
+    if (message.discarded?.length) {
+      obj.discarded = message.discarded.map((e) => MessageRange.toJSON(e));
+    }
     return obj;
   },
 
@@ -6357,6 +6381,7 @@ export const ProgressEntry: MessageFns<ProgressEntry> = {
     message.retained = (object.retained !== undefined && object.retained !== null)
       ? IdRange.fromPartial(object.retained)
       : undefined;
+    message.discarded = object.discarded?.map((e) => MessageRange.fromPartial(e)) || [];
     return message;
   },
 };

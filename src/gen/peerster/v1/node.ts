@@ -12310,6 +12310,9 @@ export const NodeServiceDefinition = {
      *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
      * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
      *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+     * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
+     *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
+     *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
      * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
      *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
@@ -12349,6 +12352,9 @@ export const NodeServiceDefinition = {
      *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
      * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
      *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+     * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
+     *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
+     *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
      *   that would have no ID.
      * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
@@ -12885,6 +12891,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
+   *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
+   *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
    *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
@@ -12920,6 +12929,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
+   *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
+   *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
@@ -13340,6 +13352,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
+   *   because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
+   *   Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
    *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
@@ -13375,6 +13390,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
+   *   this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
+   *   last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the

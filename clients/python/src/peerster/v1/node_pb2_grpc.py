@@ -220,6 +220,9 @@ class NodeServiceServicer(object):
         error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
         - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
         the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+        - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
+        because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
+        Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message.
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
         - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
         timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
@@ -255,6 +258,9 @@ class NodeServiceServicer(object):
         error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
         - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
         the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
+        - FAILED_PRECONDITION (MESSAGE_DISCARDED): The batch was published, but `min_replicas` cannot be confirmed, because
+        this node or too many neighbors have deleted or skipped part of it. Do not retry. Metadata: `id`, the ID of the
+        last message, and `replicaCount`, the number of nodes that are known to still have the whole batch.
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
         that would have no ID.
         - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
