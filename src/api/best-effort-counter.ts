@@ -1,4 +1,4 @@
-// Lets a long poll wait for the best-effort messages of a watch.
+// Lets a long poll in virtual time wait for the best-effort messages of a watch.
 //
 // Before a client reads from its stream, it may call ListMessages with `wait_timeout`, which advances virtual time and
 // enforces a timeout. Best-effort messages are in no log, so that call cannot find them. The stream therefore counts

@@ -6,10 +6,10 @@
 // its own restart.
 
 import { setTimeout } from 'node:timers/promises';
-import { type CallContext, Metadata } from 'nice-grpc-common';
+import type { CallContext } from 'nice-grpc-common';
 import { createNotices, Deduplicator } from '../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
-import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
+import { WATCH_READY_TRAILER_KEY } from '../../../clients/typescript/src/watch-metadata.js';
 import { BestEffortCounter, readWatchPosition, type WatchPosition } from '../../api/best-effort-counter.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
@@ -196,7 +196,6 @@ class AllNodesWatch {
    */
   private readonly streamControllers = new Set<AbortController>();
   private hasEnded = false;
-  private counter: BestEffortCounter | undefined;
   /** Nodes whose first response must arrive before the subscription is confirmed. */
   private readonly starting = new Set<number>();
 
@@ -213,7 +212,8 @@ class AllNodesWatch {
     const { signal } = this.call;
     const { engine, closing } = this.hosted;
     const wake = (): void => this.waiter.wake();
-    this.counter = BestEffortCounter.open(readWatchPosition(this.call));
+    // The nodes' streams do the counting. This reference preserves the count while all nodes are down.
+    const counter = BestEffortCounter.open(readWatchPosition(this.call));
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
@@ -246,7 +246,7 @@ class AllNodesWatch {
     } finally {
       stop();
       this.hasEnded = true;
-      this.counter.close();
+      counter.close();
       for (const controller of this.streamControllers) controller.abort();
       for (const each of [signal, closing]) each.removeEventListener('abort', wake);
       for (const { onConsumed: taken } of this.queue.splice(0)) taken();
@@ -370,18 +370,14 @@ class AllNodesWatch {
     const name = engine.names[node] as string;
     const token = this.tokens.get(name) ?? '';
     const start = { resumeToken: token, fromBeginning: token === '' && this.isFromBeginning };
-    // An emulated node counts its best-effort messages itself, so that the clock stops at the instant of their arrival.
-    const call = engine.time.isVirtual ? this.call : withoutWatchId(this.call);
     const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
-      nodeRoutes.to(node).call(path, bytes, { ...call, signal });
+      nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start, ignoreFullDisk: true })) {
       const hasJoinedLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
       // Return so that the stream is reopened.
       if (signal.aborted || hasJoinedLate) return;
-      if (!engine.time.isVirtual && response.event?.$case === 'batch')
-        this.counter?.add(response.event.value.messages.filter(({ bestEffort }) => bestEffort).length);
       await this.enqueue(node, name, response);
     }
   }
@@ -483,26 +479,14 @@ function makeUnreadCheck(engine: Engine, poll: api.ListMessagesRequest, watch: W
   return () => (hasMessage ||= BestEffortCounter.hasUnread(watch) || hasMore());
 }
 
-/** Returns the context for an internal stream whose messages must not count toward the client's watch. */
-function withoutWatchId(call: CallContext): CallContext {
-  const metadata = Metadata(call.metadata);
-  metadata.delete(WATCH_METADATA_KEY);
-  return { ...call, metadata };
-}
-
 async function awaitBatch(
   hosted: WatchedNetwork,
   poll: api.ListMessagesRequest,
   call: CallContext,
   limit: number,
 ): Promise<boolean> {
-  const watch = readWatchPosition(call);
-  if (BestEffortCounter.hasUnread(watch)) return true;
   const { pageToken, filter } = poll;
   const controller = new AbortController();
-  const stopListening = BestEffortCounter.onChange(watch, () => {
-    if (BestEffortCounter.hasUnread(watch)) controller.abort();
-  });
   const cancelTimer = SYSTEM_CLOCK.after(limit, () => controller.abort());
   const signal = AbortSignal.any([call.signal, controller.signal]);
   const request = api.WatchRumorsRequest.fromPartial({
@@ -511,11 +495,10 @@ async function awaitBatch(
     filter,
   });
   try {
-    for await (const { event } of new AllNodesWatch(hosted, request, { ...withoutWatchId(call), signal }).responses())
+    for await (const { event } of new AllNodesWatch(hosted, request, { ...call, signal }).responses())
       if (event?.$case === 'batch') return true;
-    return BestEffortCounter.hasUnread(watch);
+    return false;
   } finally {
-    stopListening();
     cancelTimer();
   }
 }

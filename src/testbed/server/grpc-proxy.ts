@@ -12,10 +12,10 @@ import { PeersterError } from '../../core/protocol/errors.js';
 
 /**
  * Matches metadata keys that apply to a single hop and are not forwarded. `peerster-scope` is forwarded because the
- * node's handlers check the scope of the original caller. The metadata of a watch and its polls is also forwarded.
+ * node's handlers check the scope of the original caller.
  */
 const CONNECTION_METADATA =
-  /^(:|grpc-|peerster-(?!(scope|watch|watch-ready)$)|authorization$|user-agent$|content-|te$|host$|connection$|keep-alive$|transfer-encoding$|upgrade$)/;
+  /^(:|grpc-|peerster-(?!scope$)|authorization$|user-agent$|content-|te$|host$|connection$|keep-alive$|transfer-encoding$|upgrade$)/;
 
 /** Forwards calls to a node in another process, and returns its responses, errors and trailers unchanged. */
 export class GrpcProxy {
