@@ -42,6 +42,7 @@ test.each(
       'udp4       0      0  *.*                    *.*',
       'udp6       0      0  fe80::1%lo0.5001       *.*',
     ].join('\n'),
+    // cspell:ignore Lokale Adresse Remoteadresse WARTEND ABHÖREN
     'Windows in German': [
       '  Proto  Lokale Adresse         Remoteadresse          Status',
       '  TCP    127.0.0.1:8081         127.0.0.1:50000        WARTEND',

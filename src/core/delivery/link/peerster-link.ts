@@ -335,14 +335,12 @@ export class PeersterLink extends Link implements Timer {
 
   private sendQuery({ number, origins: behind, ranges }: ProgressQuery): void {
     const names = new Set([...ranges.map(({ origin }) => origin), ...behind.map(({ name }) => name)]);
-    const origins = [...names]
-      .slice(0, MAX_CHECKPOINT_ENTRIES)
-      .map((origin) => ({
-        origin,
-        nextId: 0,
-        saved: ranges.filter((range) => range.origin === origin),
-        discarded: [],
-      }));
+    const origins = [...names].slice(0, MAX_CHECKPOINT_ENTRIES).map((origin) => ({
+      origin,
+      nextId: 0,
+      saved: ranges.filter((range) => range.origin === origin),
+      discarded: [],
+    }));
     if (this.traffic !== undefined) this.traffic.query = undefined;
     const progress = { origins, holder: '' };
     this.parts.context.outbox.send({ kind: 'checkpoint', number, entries: [], progress }, this.peer);
