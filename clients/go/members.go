@@ -168,8 +168,7 @@ func (w *MemberWatch) subscribe() error {
 	})
 }
 
-// receiveWithTimeout receives the next update. It advances virtual time if necessary, and enforces the watch's timeout
-// even if the server hangs.
+// receiveWithTimeout receives the next update. It advances virtual time if necessary.
 func (w *MemberWatch) receiveWithTimeout() error {
 	switch {
 	case w.streamCtx.Err() != nil:

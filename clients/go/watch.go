@@ -359,7 +359,8 @@ func (s *subscription) replaceStream(open func() error) error {
 		s.cancelStream()
 		limit = resubscribeTimeout
 		if !s.isVirtual && s.timeout > 0 {
-			limit = min(s.timeout, limit)
+			// An attempt gets at least a second, because it could never succeed within less than a round trip.
+			limit = min(max(s.timeout, time.Second), limit)
 		}
 	}
 	s.streamCtx, s.cancelStream = context.WithCancel(s.ctx)

@@ -33,6 +33,9 @@ import {
 } from './timeouts.js';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from './watch-metadata.js';
 
+/** Time after a loop has timed out at which its stream is closed, unless another read has started. */
+const IDLE_LOOP_TIMEOUT_MS = 1_000;
+
 /** Options for `Node.watch` and `Network.watch`. */
 export interface WatchOptions {
   /** Whether to start with the next new message or with the oldest message in the log. Default: `now`. */
@@ -392,7 +395,12 @@ export class Subscription<Item> implements Watch<Item> {
    * Requested results that no read is waiting for, oldest first. A read that times out leaves its result here. The
    * first result is requested in advance, because a generator does not run until it is read.
    */
-  private readonly pending: Promise<IteratorResult<Item | PeersterError, void>>[];
+  private readonly pending: {
+    readonly index: number;
+    readonly next: Promise<IteratorResult<Item | PeersterError, void>>;
+  }[];
+  private requestCount = 1;
+  private idleTimer: NodeJS.Timeout | undefined;
   /** Resolves `reader.started`. */
   private startReading: () => void = () => {};
 
@@ -417,8 +425,9 @@ export class Subscription<Item> implements Watch<Item> {
       return open({ ...options, signal: AbortSignal.any([signal, this.itemsController.signal]), onSubscribed, reader });
     };
     this.items = this.open();
-    this.pending = [this.items.next()];
-    this.established = Promise.race([subscribed, ...this.pending]);
+    const next = this.items.next();
+    this.pending = [{ index: 0, next }];
+    this.established = Promise.race([subscribed, next]);
     this.established.catch(() => {}); // The first read also reports the error.
   }
 
@@ -429,7 +438,7 @@ export class Subscription<Item> implements Watch<Item> {
   async return(): Promise<IteratorResult<Item, void>> {
     this.controller.abort();
     this.startReading();
-    await Promise.all(this.pending).catch((error: unknown) => {
+    await Promise.all(this.pending.splice(0).map(({ next }) => next)).catch((error: unknown) => {
       if (!this.state.hasSubscribed) throw error;
     });
     await this.items.return();
@@ -442,16 +451,19 @@ export class Subscription<Item> implements Watch<Item> {
   }
 
   private async read(isForeground: boolean): Promise<IteratorResult<Item, void>> {
+    clearTimeout(this.idleTimer);
     this.reader.isForeground = this.options.advanceTime ?? isForeground;
     this.reader.startedAt = performance.now();
     this.startReading();
-    const next = this.pending.shift() ?? this.items.next();
+    const { index, next } = this.pending.shift() ?? { index: this.requestCount++, next: this.items.next() };
     const { timeout } = this.options;
     if (timeout !== undefined && (await this.timesOutInRealTime(next, timeout))) {
-      this.pending.push(next);
+      this.pending.push({ index, next });
+      this.pending.sort((a, b) => a.index - b.index);
+      const error = await this.createTimeoutError(timeout);
       // A loop that fails does not call `return`, so its stream would stay open and keep the process alive.
-      if (!isForeground) this.itemsController.abort();
-      throw await this.createTimeoutError(timeout);
+      if (!isForeground) this.idleTimer = setTimeout(() => this.itemsController.abort(), IDLE_LOOP_TIMEOUT_MS).unref();
+      throw error;
     }
     const result = await next.catch((error: unknown) => {
       // A thrown error ends a generator, but a watch remains usable after a timeout.

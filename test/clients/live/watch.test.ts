@@ -121,3 +121,23 @@ test('a watch delivers the next message after a loop over it has timed out', asy
   expect((await watch.next()).value).toMatchObject({ text: 'late' });
   await watch.return();
 });
+
+test('a watch keeps its order after concurrent reads have timed out', async () => {
+  const node = await start('alice');
+  const watch = await node.watch({ timeout: 500 });
+  await Promise.allSettled([watch.next(), watch.next()]);
+  await expect(watch.next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+  await node.sendBatch(['first', 'second']);
+  expect((await watch.next()).value).toMatchObject({ text: 'first' });
+  await watch.return();
+});
+
+test('a loop that is repeated after a timeout continues on the same stream', async () => {
+  const node = await start('alice', { flags: ['--cluster=test'] });
+  const watch = await node.watchMembers({ timeout: 100 });
+  await watch.next();
+  // A new stream would start with another snapshot.
+  for (let loop = 0; loop < 2; loop++)
+    await expect(watch[Symbol.asyncIterator]().next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+  await watch.return();
+});
