@@ -66,7 +66,7 @@ func WithBestEffort() SendOption {
 // The call fails with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too
 // long. Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message. In a cluster, the
 // call waits for missing peers, and fails with REPLICAS_UNAVAILABLE, which is safe to retry, if they do not appear in time.
-// MESSAGE_DISCARDED is final: the message was published, but too few nodes still have it.
+// MESSAGE_DISCARDED is final: the message was published, but too few nodes confirmed it.
 func WithMinReplicas(count uint32) SendOption {
 	return sendOption(func(o *sendOptions) { o.minReplicas = count })
 }

@@ -203,7 +203,7 @@ type NodeServiceClient interface {
 	//
 	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
 	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
+	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
 	//
 	// Errors:
 	//
@@ -896,7 +896,7 @@ type NodeServiceServer interface {
 	//
 	// To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
 	// continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
+	// MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
 	//
 	// Errors:
 	//

@@ -15,7 +15,8 @@
 // `peerster-watch: ID`, where ID is a new random string of up to 64 letters, digits and hyphens. Send
 // `peerster-watch: ID:COUNT` with ListMessages, where COUNT is the number of best-effort messages read from the stream.
 // If the stream has more of them or has ended, the call returns an empty page with the gRPC trailer
-// `peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message.
+// `peerster-watch-ready: true`. With `peerster-node: *`, the page is always empty, and the trailer reports any message,
+// but not the end of the stream. In real time, only read the stream.
 //
 // The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
 // If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for

@@ -172,13 +172,16 @@ export class MessageSender {
       });
     await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel());
     if (isSatisfied) return;
-    if (range !== undefined && (isFutile || !replicas.isRetained())) throw discardedError(range, replicas, minReplicas);
+    const isDraining = control.query((node) => node.isDraining);
+    // A drain ends the wait before the neighbors have had time to confirm.
+    const isFinal = isFutile || (!isDraining && !replicas.isRetained());
+    if (range !== undefined && isFinal) throw discardedError(range, replicas, minReplicas);
     if (range === undefined) control.query((node) => node.checkAccepting());
     if (range === undefined && control.query((node) => lacksNeighbors(node, minReplicas)))
       throw control.query((node) => replicasUnavailableError(node, minReplicas));
     const replicaCount = range === undefined ? 0 : 1 + replicas.count();
     const metadata = { replicaCount: String(replicaCount), id: String(range?.lastId ?? 0) };
-    if (control.query((node) => node.isDraining))
+    if (isDraining)
       throw new PeersterError(
         'CLOSED',
         `the node is stopping; it has published the message and is handing it over, but only ${replicaCount} of ${minReplicas} nodes have stored it so far`,

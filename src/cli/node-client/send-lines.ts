@@ -51,6 +51,10 @@ export async function sendLines(
   io: Io,
 ): Promise<void> {
   let [published, lastLine] = [0, 0];
+  const countAsPublished = (batch: Batch): void => {
+    published += batch.texts.length;
+    lastLine = batch.lastLine;
+  };
   let last: BatchSendMessagesResponse | undefined;
   /** The batch whose call failed with an unknown outcome. */
   let unconfirmed: Batch | undefined;
@@ -64,12 +68,12 @@ export async function sendLines(
         const call = node.sendBatch(batch.texts, { ...toWaitOptions(flags.minReplicas), topic: flags.topic });
         last = await withSendProgress(call, node, { ...flags, publishedLines: published }, io).catch(
           (error: unknown) => {
-            if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;
+            if (error instanceof PeersterError && error.reason === 'MESSAGE_DISCARDED') countAsPublished(batch);
+            else if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;
             throw error;
           },
         );
-        published += batch.texts.length;
-        lastLine = batch.lastLine;
+        countAsPublished(batch);
         if (flags.json) io.out(formatJsonMessage(BatchSendMessagesResponse, last));
       }
     });

@@ -12409,7 +12409,7 @@ export const NodeServiceDefinition = {
      *
      * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
      * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-     * MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
+     * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
      *
      * Errors:
      *
@@ -12978,7 +12978,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
    * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
+   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
    *
    * Errors:
    *
@@ -13439,7 +13439,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
    * continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
+   * MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
    *
    * Errors:
    *

@@ -282,7 +282,7 @@ class Node:
                 TOO_FEW_PEERS if ``min_replicas`` cannot be met; REPLICAS_UNAVAILABLE if a node in a cluster had too few
                 neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
                 case ``metadata["replicaCount"]`` is the number of replicas reached;
-                MESSAGE_DISCARDED, which is final, if the message was published but too few nodes still have it;
+                MESSAGE_DISCARDED, which is final, if the message was published but too few nodes confirmed it;
                 INVALID_REQUEST for an invalid topic;
                 INVALID_STATE for a topic or bytes in the course mode; BACKLOG_FULL (code RESOURCE_EXHAUSTED) if the
                 node's peers or its disk did not catch up in time, in which case nothing was published and you can

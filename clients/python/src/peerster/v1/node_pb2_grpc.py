@@ -307,7 +307,7 @@ class NodeServiceServicer(object):
 
         To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
         continues across node crashes and restarts. If a node has lost its log, the stream delivers an entry of kind
-        MESSAGE_KIND_RESET for that node instead of setting `log_reset`.
+        MESSAGE_KIND_RESET for that node instead of setting `log_reset`. This metadata is experimental.
 
         Errors:
 
