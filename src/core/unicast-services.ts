@@ -79,7 +79,8 @@ export class UnicastServices {
   }
 
   /**
-   * Sends a private message once and without logging it. A message without a route or room causes a `dropped` event.
+   * Sends a private message once and without logging it. A message that gets no route or no room within a short
+   * time causes a `dropped` event.
    *
    * @param message A text, or the result of `createContent`.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or CLOSED, INVALID_REQUEST for a topic or an invalid

@@ -65,6 +65,8 @@ test('a send to a failed or unknown node succeeds at once, and convergence does 
   for (const destination of ['n2', 'absent']) await n1.send('hello', { destination, bestEffort: true });
   await network.awaitConverged();
   expect(await network.advance(0)).toBe(now);
+  expect((await n1.info()).counters?.drops).toContainEqual({ reason: 'no-route', count: 1n });
+  await network.advance(1_000); // Only the message to the unknown node waits for a route.
   expect((await n1.info()).counters?.drops).toContainEqual({ reason: 'no-route', count: 2n });
 });
 

@@ -126,8 +126,29 @@ describe.each([
   test('to an unknown node are counted, and share one discovery', () => {
     const network = new TestNetwork(line(2), { isCluster });
     network.send('absent', 100, 10);
+    network.run(1_000);
     expect(network.drops).toEqual(Array(100).fill('no-route'));
     expect(network.discoveryCount).toBe(1);
+  });
+
+  test.each(['n1', 'n4'])('reach %s in order from a node that has just restarted', async (to) => {
+    const network = new TestNetwork(line(5), { isCluster });
+    await network.engine.crash(0);
+    await network.engine.restart(0, 'lost');
+    network.send(to, 100, 4);
+    network.run(1_000);
+    expect(network.received.map(({ text }) => Number(text.split(' ')[1]))).toEqual([...Array(100).keys()]);
+  });
+
+  test('wait for a route in a bounded queue that an unknown node cannot block', async () => {
+    const network = new TestNetwork(line(3), { isCluster });
+    await network.engine.crash(0);
+    await network.engine.restart(0, 'lost');
+    network.send('absent', 300, 0);
+    network.send('n2', 1, 0);
+    expect(network.drops).toHaveLength(301 - 256);
+    network.run(1_100);
+    expect([network.received.length, network.drops.length]).toEqual([1, 300]);
   });
 
   test('find another route after their relay has crashed', async () => {

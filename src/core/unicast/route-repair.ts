@@ -20,9 +20,9 @@
 // Downloads retransmit their own requests, so only one data packet per destination is acknowledged at a time, and at
 // most one per `ackTimeout`.
 //
-// A best-effort message is never held. One message per timeout and destination asks for an acknowledgment, and a
-// failure starts a discovery for the later messages. Routes to members need no such check, because the member graph
-// repairs them.
+// A best-effort message has no holder, but may wait for its first hop (unrouted-queue.ts). One message per timeout and
+// destination asks for an acknowledgment, and a failure starts a discovery for the later messages. Routes to members need
+// no such check, because the member graph repairs them.
 //
 // Invariants:
 // 1. A held packet has a deadline, or is waiting for the disk or for the discovery of its destination.
@@ -61,6 +61,7 @@ import { DuplicateFilter } from './private-messages.js';
 import type { RouteDiscovery, RoutingComponents } from './route-discovery.js';
 import { Router, type SendResult } from './router.js';
 import type { RoutingTable } from './routing-table.js';
+import { UnroutedQueue } from './unrouted-queue.js';
 
 /** Maximum number of times that a holder sends a packet. */
 const MAX_ATTEMPTS = 3;
@@ -167,6 +168,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private readonly roundTrips = new Map<string, number>();
   /** The private messages that were passed to nodes without this extension, which cannot detect duplicates. */
   private readonly handedOver = new DuplicateFilter();
+  private readonly unrouted: UnroutedQueue;
   private random: SecureRandom | undefined;
 
   constructor(
@@ -177,6 +179,7 @@ export class RouteRepair implements PacketRouter, Timer {
   ) {
     const { context, peers, settings } = parts;
     const maxHops = Math.max(settings.hopLimit, LIMITS.hops);
+    this.unrouted = new UnroutedQueue(context, (message) => this.transmitBestEffort(message));
     this.router = new Router(queues, peers, maxHops);
     this.unqueuedRouter = new Router({ enqueue: (packet, to) => sendUnqueued(context, packet, to) }, peers, maxHops);
   }
@@ -220,8 +223,17 @@ export class RouteRepair implements PacketRouter, Timer {
     });
   }
 
-  /** Sends a best-effort message of this node once. Returns the reason if the message was dropped. */
+  /** Sends a best-effort message of this node once. Returns the reason if the message was dropped without waiting. */
   sendBestEffort(message: PrivateMessage): DropReason | undefined {
+    // A message must not overtake those that are waiting for the same route.
+    if (this.unrouted.has(message.destination)) this.unrouted.fire(this.parts.context.now);
+    const reason = this.transmitBestEffort(message);
+    if (reason !== 'no-route' || this.routes.hasDeparted(message.destination)) return reason;
+    this.unrouted.add(message);
+    return undefined;
+  }
+
+  private transmitBestEffort(message: PrivateMessage): DropReason | undefined {
     const { destination } = message;
     const routed = this.routes.nextHop(destination);
     const isUsable = routed !== undefined && !this.isUnconfirmed(routed);

@@ -1,5 +1,6 @@
 // Determines which messages of a trace have not been delivered, and why.
 
+import { MAX_ROUTE_WAIT_MS } from '../../../core/unicast/unrouted-queue.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import type { SentMessage } from './message-index.js';
 import { byTime, NODE_CHANGES, UNEXPECTED_EXIT } from './trace.js';
@@ -65,7 +66,7 @@ export class MessageFates {
     if (transit?.lostOn !== undefined) return never(`lost between ${transit.lostOn.join(' and ')}`);
     if (last !== undefined) return never(`not forwarded by ${last.node}`);
     if (isVirtual && transit === undefined && origin !== destination)
-      return kind === 'best-effort'
+      return kind === 'best-effort' && now - sentAt >= MAX_ROUTE_WAIT_MS
         ? never(`dropped by ${origin}, which had no route or no room`)
         : { text: `has not left ${origin}`, isFinal: false };
     if (!hasApplication) return undefined;
