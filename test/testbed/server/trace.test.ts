@@ -266,6 +266,16 @@ describe('the trace', () => {
   });
 });
 
+test('the trace distinguishes identical best-effort messages that wait for a route', async () => {
+  const { send, run, lines } = await startApplications({ join: [], topology: 'line', nodes: 3 });
+  await send({ outputs: [bestEffort('a', 1, 'n3'), bestEffort('a', 1, 'n3'), bestEffort('b', 1, 'n9')] });
+  await run(500);
+  expect(await lines(/n3 arrive/)).toEqual([expect.stringContaining('#1'), expect.stringContaining('#2')]);
+  expect(await lines(/to n9/)).toEqual([expect.stringContaining('has not left n1')]);
+  await run(600);
+  expect(await lines(/to n9/)).toEqual([expect.stringContaining('dropped by n1')]);
+});
+
 describe('the diagram', () => {
   test('escapes payloads, and explains the symbols that it uses', async () => {
     const { networks, send, run, report, cut } = await startApplications();

@@ -65,10 +65,10 @@ export class MessageFates {
     if (last !== undefined && this.wasDown(last, sentAt)) return never(`${last.node} was down`);
     if (transit?.lostOn !== undefined) return never(`lost between ${transit.lostOn.join(' and ')}`);
     if (last !== undefined) return never(`not forwarded by ${last.node}`);
-    if (isVirtual && transit === undefined && origin !== destination)
-      return kind === 'best-effort' && now - sentAt >= MAX_ROUTE_WAIT_MS
-        ? never(`dropped by ${origin}, which had no route or no room`)
-        : { text: `has not left ${origin}`, isFinal: false };
+    if (message.isDropped) return never(`dropped by ${origin}, which had no route or no room`);
+    const mayBeWaiting = kind === 'private' || now - sentAt < MAX_ROUTE_WAIT_MS;
+    if (isVirtual && transit === undefined && origin !== destination && mayBeWaiting)
+      return { text: `has not left ${origin}`, isFinal: false };
     if (!hasApplication) return undefined;
     return now - sentAt < LATE_MS ? { text: 'not yet delivered', isFinal: false } : never('');
   }

@@ -4,6 +4,7 @@
 // ends and its payload. Applications often repeat a payload, for example in heartbeats. In an emulated network, the
 // arrival times of the packets tell such messages apart. On real sockets, their order decides.
 
+import type { NodeEvent } from '../../../core/protocol/events.js';
 import type { PrivateMessage } from '../../../core/protocol/packet.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { hashPayload, type Preview } from './preview.js';
@@ -35,6 +36,10 @@ export class SentMessage {
   logEntry: { readonly offset: bigint; readonly at: number } | undefined;
   /** The packets of a private message. Undefined until an emulated node transmits the message. */
   transit: Transit | undefined;
+  /** The ID that an emulated node has given a best-effort message. Identical messages may be waiting for a route. */
+  bestEffortId: number | undefined;
+  /** Whether an emulated node has reported that it dropped a best-effort message. */
+  isDropped = false;
 
   constructor(
     readonly kind: 'broadcast' | 'private' | 'best-effort',
@@ -93,6 +98,20 @@ export class SentMessageIndex {
     return this.get(toKey(origin, destination, hash));
   }
 
+  /** Records the ID that an emulated node gives a best-effort message, or the drop of such a message. */
+  onEvent(at: number, node: string, event: NodeEvent): void {
+    if (event.kind === 'client' && event.bestEffortId !== undefined) {
+      const message = this.listIdentical(node, event.destination ?? '', hashPayload(event.content.payload)).find(
+        (each) => each.kind === 'best-effort' && each.sentAt === at && each.bestEffortId === undefined && !each.failure,
+      );
+      if (message !== undefined) message.bestEffortId = event.bestEffortId;
+    } else if (event.kind === 'dropped' && event.message?.origin === node) {
+      const { destination, data, text, id } = event.message;
+      for (const message of this.listIdentical(node, destination, hashPayload(data ?? text)))
+        if (message.bestEffortId === id) message.isDropped = true;
+    }
+  }
+
   /** Attributes a packet that an emulated node sends to its message. `delay` is the transit time, or DROP. */
   onPacket(at: number, from: string, to: string, delay: number, packet: PrivateMessage): void {
     const { origin, destination, id } = packet;
@@ -102,7 +121,7 @@ export class SentMessageIndex {
         ? transit === undefined && failure === undefined && (kind === 'private' || sentAt === at)
         : transit?.arrivals.some((each) => each.node === from && Math.abs(each.at - at) < EPSILON_MS) === true;
     const message =
-      (id === 0 ? undefined : identical.findLast(({ transit }) => transit?.packetId === id)) ??
+      (id === 0 ? undefined : identical.findLast((each) => (each.bestEffortId ?? each.transit?.packetId) === id)) ??
       identical.find(isWaiting) ??
       identical.at(-1);
     if (message === undefined) return;

@@ -199,7 +199,12 @@ export class Trace {
     { destination: name, payload, bestEffort, requestId = '' }: PrivateSend,
   ): SentMessage {
     const { engine, index } = this;
-    if (this.latestPrivate === undefined && engine.time.isVirtual) engine.observe({ onPacket: this.onPacket });
+    if (this.latestPrivate === undefined && engine.time.isVirtual)
+      engine.observe({
+        onPacket: this.onPacket,
+        wants: (kind) => kind === 'client' || kind === 'dropped',
+        onEvent: (at, source, event) => index.onEvent(at, this.nameOf(source), event),
+      });
     const [origin, preview] = [this.nameOf(node), createPreview(payload)];
     const destination = this.isNodeName(name) ? name : shorten(name).normalize();
     const isRetried = (each: SentMessage) => each.requestId === requestId;
