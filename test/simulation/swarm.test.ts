@@ -28,15 +28,18 @@ const SAMPLE: Readonly<Record<Setup, readonly number[]>> = {
 const PINNED_SETUPS = new Map(
   Object.entries(SAMPLE).flatMap(([setup, list]) => list.map((seed) => [seed, setup as Setup])),
 );
+/** Further default seeds, which draw best-effort messages. The seeds of `SAMPLE` found their bugs without that load. */
+const BEST_EFFORT_SEEDS = [4011, 4014, 4027, 4069];
 const IS_SAMPLE = seeds(0).length === 0;
-const SEEDS = IS_SAMPLE ? [...PINNED_SETUPS.keys()] : seeds(0);
+const SEEDS = IS_SAMPLE ? [...PINNED_SETUPS.keys(), ...BEST_EFFORT_SEEDS] : seeds(0);
 /** A seed that draws encryption. */
 const ENCRYPTED_SEED = 17;
 /** Number of failed seeds whose timelines are printed. */
 const MAX_TIMELINES = 3;
 
 function simulate(seed: number): Promise<SwarmResult> {
-  return simulateSwarm(seed, PINNED_SETUPS.get(seed) ?? setupOf(seed));
+  const pinned = PINNED_SETUPS.get(seed);
+  return simulateSwarm(seed, pinned ?? setupOf(seed), pinned === undefined ? [] : ['best-effort messages']);
 }
 
 function formatCounterexample(seed: number, { features, report }: SwarmResult, hasTimeline: boolean): string {

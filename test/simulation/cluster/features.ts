@@ -56,6 +56,7 @@ const FEATURES = {
 const LOADS = {
   'slow processors': 0.25,
   'private bursts': 0.25,
+  'best-effort messages': 0.3,
   downloads: 0.25,
   'replica counts': 0.3,
   'clock steps': 0.3,
@@ -113,10 +114,12 @@ export function setupOf(seed: number): Setup {
   return digit < 8 ? 'cluster' : 'course mode';
 }
 
+export type Load = keyof typeof LOADS;
+
 export type Feature =
   | Setup
   | keyof typeof FEATURES
-  | keyof typeof LOADS
+  | Load
   | keyof typeof STORAGE_FEATURES
   | keyof typeof DELAY_FEATURES;
 export const FEATURE_NAMES = keysOf({
@@ -160,6 +163,7 @@ export class Features {
   constructor(
     private readonly random: Random,
     setup: Setup,
+    omitted: readonly Load[] = [],
   ) {
     this.drawn.add(setup);
     for (const name of keysOf(DELAY_FEATURES)) {
@@ -172,7 +176,8 @@ export class Features {
       if (random.chance(overrides[name] ?? probability) && (required === undefined || this.has(required)))
         this.drawn.add(name);
     }
-    for (const name of keysOf(LOADS)) if (random.fork(name).chance(LOADS[name])) this.drawn.add(name);
+    for (const name of keysOf(LOADS))
+      if (!omitted.includes(name) && random.fork(name).chance(LOADS[name])) this.drawn.add(name);
     for (const name of keysOf(STORAGE_FEATURES))
       if (this.has('disks') && random.fork(name).chance(overrides[name] ?? STORAGE_FEATURES[name]))
         this.drawn.add(name);

@@ -13,6 +13,7 @@ export type Property =
   | 'replacement'
   | 'retention'
   | 'private messages'
+  | 'best effort'
   | 'download'
   | 'replicas'
   | 'after healing'
@@ -24,6 +25,7 @@ export const EVENT_KINDS = [
   'configuration',
   'publication',
   'private messages',
+  'best effort',
   'download',
   'replicas',
   'crash',

@@ -18,8 +18,9 @@ import type { NodeState } from '../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
 import { linksBetween } from '../../support/graphs.js';
+import { BestEffortWorkload } from './best-effort.js';
 import { Delays } from './delays.js';
-import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine, type Setup } from './features.js';
+import { drawFrom, type Feature, Features, type Load, MAX_STALL_MS, type Machine, type Setup } from './features.js';
 import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
@@ -43,6 +44,7 @@ const SEED_NODE = 0;
 const WEEK_MS = 7 * 86_400_000;
 /** The messages with which a run with long logs starts. They are six times as large as the smallest cache. */
 const LONG_LOG = { messages: 100, messageBytes: 4_000 };
+const OBSERVED_EVENTS = new Set<NodeEvent['kind']>(['member', 'join-refused', 'private', 'dropped', 'name-conflict']);
 
 export interface SwarmResult {
   readonly features: ReadonlySet<Feature>;
@@ -66,6 +68,7 @@ class Swarm {
   private readonly oracle: Oracle;
   private readonly routeRumors: RouteRumorChecker;
   private readonly workloads: Workloads;
+  private readonly bestEffort: BestEffortWorkload;
   private readonly report = new Report(() => this.network.now);
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
   private readonly hash = createHash('sha1');
@@ -79,9 +82,9 @@ class Swarm {
   private pendingCalls = 0;
   private encryptedBytes = 0;
 
-  constructor(seed: number, setup: Setup) {
+  constructor(seed: number, setup: Setup, omitted: readonly Load[]) {
     const random = (this.random = new Random(seed).fork('actions'));
-    const features = (this.features = new Features(new Random(seed).fork('features'), setup));
+    const features = (this.features = new Features(new Random(seed).fork('features'), setup, omitted));
     for (let count = 3 + random.below(3); count > 0; count--) this.addMachine();
     const nodes = this.machines.map(({ node }) => node);
     this.faults = new ActiveFaults(
@@ -118,6 +121,7 @@ class Swarm {
       this.oracle,
       this.report,
     );
+    this.bestEffort = new BestEffortWorkload(this.network, features, new Random(seed).fork('best effort'), this.report);
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
@@ -140,6 +144,7 @@ class Swarm {
     await this.checkConvergence();
     if (features.has('replacement of every member')) await this.replaceEveryMember();
     if (features.has('age limits')) await this.checkAgeLimits();
+    if (features.has('best-effort messages')) await this.checkBestEffort();
     await this.checkServices();
     this.oracle.finish();
     if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
@@ -157,6 +162,7 @@ class Swarm {
       [(node) => this.publish(node, 1 + this.random.below(8)), 8],
       [(node) => this.publishBurst(node), 2, 'bursts'],
       [(node) => this.workloads.sendPrivateBurst(node), 1, 'private bursts'],
+      [(node) => this.bestEffort.sendToAll(node), 3, 'best-effort messages'],
       [(node) => this.workloads.download(node), 1, 'downloads'],
       [(node) => this.publish(node, 1 + this.random.below(3), undefined, true), 3, 'replica counts'],
       [(node) => this.crash(node), 3, 'crashes'],
@@ -200,7 +206,7 @@ class Swarm {
   private observeNetwork(): void {
     const { network } = this;
     network.observe({
-      wants: (kind) => kind === 'member' || kind === 'join-refused' || kind === 'private' || kind === 'name-conflict',
+      wants: (kind) => OBSERVED_EVENTS.has(kind),
       onEvent: (_at, node, event) => this.onEvent(node, event),
       onNodeChange: (_at, node, change) => this.retention.onNodeChange(node, change),
       onLinkChange: () => this.reachability.update(),
@@ -219,6 +225,7 @@ class Swarm {
   }
 
   private onEvent(node: number, event: NodeEvent): void {
+    this.bestEffort.onEvent(node, event);
     if (event.kind === 'private') this.oracle.onPrivatePacket(event.message);
     if (event.kind === 'name-conflict' && !this.features.has('course mode') && !this.rewoundNodes.has(node))
       this.report.fail('false conflict', `n${node} reported a name conflict with its own earlier run`);
@@ -251,6 +258,7 @@ class Swarm {
     this.routeRumors.onStarted(node);
     this.reachability.onStarted(node);
     this.reachability.update();
+    if (this.features.has('best-effort messages')) this.bestEffort.sendToAll(node);
   }
 
   // Actions.
@@ -546,6 +554,20 @@ class Swarm {
       report.fail('replicas', `a retry never ends: ${operation.describe()}`);
   }
 
+  /** Requires one of a series of best-effort messages to arrive, whatever routes the faults have left behind. */
+  private async checkBestEffort(): Promise<void> {
+    const { active } = this.reachability;
+    const from = drawFrom(this.random, active);
+    const to = active.findLast((node) => node !== from) ?? from;
+    const sent = [this.bestEffort.send(from, to)];
+    const hasArrived = (): boolean => sent.some((each) => each.hasArrived);
+    await this.waitUntil(() => {
+      sent.push(this.bestEffort.send(from, to));
+      return hasArrived();
+    }, 500);
+    if (!hasArrived()) this.report.fail('after healing', `no best-effort message from n${from} has reached n${to}`);
+  }
+
   private async checkAgeLimits(): Promise<void> {
     const listOverdue = this.retention.awaitExpiry(this.reachability.active);
     await this.waitUntil(() => listOverdue().length === 0, 2_000);
@@ -643,6 +665,6 @@ class Swarm {
 }
 
 /** Runs one simulation. The same arguments reproduce the same run. */
-export function simulateSwarm(seed: number, setup: Setup): Promise<SwarmResult> {
-  return new Swarm(seed, setup).run();
+export function simulateSwarm(seed: number, setup: Setup, omitted: readonly Load[] = []): Promise<SwarmResult> {
+  return new Swarm(seed, setup, omitted).run();
 }

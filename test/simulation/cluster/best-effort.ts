@@ -1,0 +1,68 @@
+// Sends the best-effort messages of the swarm simulation. They may be lost, but no node may repeat or misdeliver them,
+// and their sender must let them wait for a route.
+
+import { PeersterError } from '../../../src/core/protocol/errors.js';
+import type { NodeEvent } from '../../../src/core/protocol/events.js';
+import { NO_PEER } from '../../../src/core/protocol/peer.js';
+import type { Random } from '../../../src/core/protocol/random.js';
+import { MAX_ROUTE_WAIT_MS } from '../../../src/core/unicast/unrouted-queue.js';
+import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import { drawFrom, type Features } from './features.js';
+import { labelOf } from './payloads.js';
+import type { Report } from './report.js';
+
+interface Sent {
+  readonly to: number;
+  /** Time before which the sender must not drop the message for lack of a route. */
+  readonly waitsUntil: number;
+  hasArrived: boolean;
+}
+
+export class BestEffortWorkload {
+  private readonly sent = new Map<string, Sent>();
+
+  constructor(
+    private readonly network: EmulatedEngine,
+    private readonly features: Features,
+    private readonly random: Random,
+    private readonly report: Report,
+  ) {}
+
+  /** Sends a few messages to every node, including the sender and the nodes that are down. */
+  sendToAll(node: number): void {
+    const [count, bytes] = [1 + this.random.below(4), drawFrom(this.random, [20, 200, 2_000])];
+    this.report.note('best effort', `n${node} sends ${count} best-effort messages of ${bytes} bytes to every node`);
+    for (const to of this.network.names.keys()) for (let left = count; left > 0; left--) this.send(node, to, bytes);
+  }
+
+  send(node: number, to: number, bytes = 0): Sent {
+    const { network } = this;
+    const text = `<best-effort ${this.sent.size}>`.padEnd(bytes, '.');
+    const waitMs = network.node(node).routes.hasDeparted(`n${to}`) ? 0 : MAX_ROUTE_WAIT_MS;
+    const sent = { to, waitsUntil: network.now + waitMs, hasArrived: false };
+    this.sent.set(text, sent);
+    try {
+      network.act(node, ({ services }) => services.sendBestEffort(text, `n${to}`));
+    } catch (error) {
+      if (!(error instanceof PeersterError)) throw error;
+      this.report.fail('best effort', `n${node} refused ${labelOf(text)}: ${error.message}`);
+    }
+    return sent;
+  }
+
+  onEvent(node: number, event: NodeEvent): void {
+    if (event.kind !== 'private' && event.kind !== 'dropped') return;
+    const text = event.message?.text ?? '';
+    const sent = this.sent.get(text);
+    if (sent === undefined) return;
+    const fail = (problem: string): void => this.report.fail('best effort', `n${node} ${problem}: ${labelOf(text)}`);
+    if (event.kind === 'dropped') {
+      if (event.reason === 'no-route' && event.from === NO_PEER && this.network.now < sent.waitsUntil)
+        fail('did not let a message wait for a route');
+      return;
+    }
+    if (node !== sent.to) fail(`received a message for n${sent.to}`);
+    if (sent.hasArrived && !this.features.has('duplication')) fail('received a message twice');
+    sent.hasArrived = true;
+  }
+}
