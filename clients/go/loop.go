@@ -146,7 +146,7 @@ func (l *EventLoop) Run(ctx context.Context) error { return l.RunFor(ctx, never)
 // returns an error, panics or keeps virtual time from advancing, and with INVALID_STATE if the loop is already running.
 func (l *EventLoop) RunFor(ctx context.Context, duration time.Duration) error {
 	_, err := l.run(ctx, duration, nil)
-	return err
+	return l.recordResult(err)
 }
 
 // RunUntil runs the applications until condition returns true. It checks the condition at the start and after every
@@ -154,7 +154,7 @@ func (l *EventLoop) RunFor(ctx context.Context, duration time.Duration) error {
 // 100 ms. RunUntil fails like [EventLoop.RunFor], and with reason TIMED_OUT after the timeout, in network time.
 func (l *EventLoop) RunUntil(ctx context.Context, timeout time.Duration, condition func(ctx context.Context) (bool, error)) error {
 	if isMet, err := l.run(ctx, timeout, condition); isMet || err != nil {
-		return err
+		return l.recordResult(err)
 	}
 	clock := "virtual"
 	if l.startTime.IsZero() {
@@ -166,7 +166,15 @@ func (l *EventLoop) RunUntil(ctx context.Context, timeout time.Duration, conditi
 			message += ": " + explanation.Description
 		}
 	}
-	return &Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: message}
+	return l.recordResult(&Error{Code: codes.DeadlineExceeded, Reason: ReasonTimedOut, Message: message})
+}
+
+// recordResult passes the result of a run to the test fixture, if any, and returns the result.
+func (l *EventLoop) recordResult(err error) error {
+	if l.network != nil && l.network.afterRun != nil {
+		l.network.afterRun(err)
+	}
+	return err
 }
 
 // run dispatches events until the duration has passed or the condition, which may be nil, is met.

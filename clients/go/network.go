@@ -39,8 +39,9 @@ type Network struct {
 	connection  *grpc.ClientConn
 	clients     sync.Map // node name to *Node
 	warn        func(note string)
-	beforeClose func() // may be nil
-	release     func() // frees what StartNetwork acquired; nil for a network from OpenNetwork
+	beforeClose func()      // may be nil
+	afterRun    func(error) // may be nil
+	release     func()      // frees what StartNetwork acquired; nil for a network from OpenNetwork
 }
 
 // OpenNetwork returns a client for the named network on the running server at address (host:port). The caller must call
@@ -77,7 +78,7 @@ func connectNetwork(ctx context.Context, address string, c *config.Network) (*Ne
 		return nil, err
 	}
 	n.name, n.seed, n.isEmulated = summary.Name, summary.Seed, summary.Engine == EngineEmulated
-	n.beforeClose = c.BeforeClose
+	n.beforeClose, n.afterRun = c.BeforeClose, c.AfterRun
 	return n, nil
 }
 

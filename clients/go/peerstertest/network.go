@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -46,6 +48,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	run := currentRun(t)
 	var configured *config.Network
 	var takeDigest, reportOnce func()
+	var lastRun atomic.Pointer[error]
 	testDefaults := config.Option(func(c *config.Network) error {
 		configured = c
 		c.MayShareServer = true
@@ -55,6 +58,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 				reportOnce()
 			}
 		}
+		c.AfterRun = func(err error) { lastRun.Store(&err) }
 		c.Warn = func(note string) { t.Logf("peerster: %s", note) }
 		return run.complete(c.Request)
 	})
@@ -66,7 +70,7 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	}
 	run.addNetwork(network, configured.Request)
 	takeDigest = sync.OnceFunc(run.reserveDigest(network))
-	reportOnce = sync.OnceFunc(func() { report(t, network, configured.ServerOutput) })
+	reportOnce = sync.OnceFunc(func() { report(t, network, configured.ServerOutput, describeRun(lastRun.Load())) })
 	t.Cleanup(func() {
 		if isFailing(t) {
 			reportOnce()
@@ -78,12 +82,21 @@ func StartNetwork(t testing.TB, options ...peerster.NetworkOption) *peerster.Net
 	return network
 }
 
+// describeRun returns the text with which the diagram ends, which shows at most 4,000 characters. The error of the event
+// loop stands in for the test's error, because the testing package does not reveal the arguments of t.Error.
+func describeRun(result *error) string {
+	if result == nil || *result == nil {
+		return ""
+	}
+	return strings.ToValidUTF8(fmt.Sprintf("the event loop returned: %.4000v", *result), "?")
+}
+
 // report logs diagnostics for a failed test.
-func report(t testing.TB, network *peerster.Network, serverOutput func() string) {
+func report(t testing.TB, network *peerster.Network, serverOutput func() string, testError string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
 	if response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name()}); err == nil {
-		t.Logf("%s\n%s", response.Text, writeTrace(ctx, t.Name(), network))
+		t.Logf("%s\n%s", response.Text, writeTrace(ctx, t.Name(), testError, network))
 	}
 	if output := serverOutput(); output != "" {
 		t.Logf("last output of the server:\n%s", output)
@@ -94,7 +107,7 @@ var unsafeInFileName = regexp.MustCompile(`\W`)
 
 // writeTrace returns a line for each file, with its path or the reason why it is missing. The directory from t.TempDir
 // would not outlive the test.
-func writeTrace(ctx context.Context, testName string, network *peerster.Network) string {
+func writeTrace(ctx context.Context, testName, testError string, network *peerster.Network) string {
 	directory, err := os.MkdirTemp("", "peerster-trace-")
 	if err != nil {
 		return fmt.Sprint("cannot write the trace: ", err)
@@ -102,7 +115,7 @@ func writeTrace(ctx context.Context, testName string, network *peerster.Network)
 	name := fmt.Sprintf("%.60s-seed-%d", unsafeInFileName.ReplaceAllString(testName, "_"), network.Seed())
 	write := func(label, extension string, format pb.FailureReportFormat) string {
 		path := filepath.Join(directory, name+extension)
-		response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name(), Format: format})
+		response, err := network.RPC.GetFailureReport(ctx, &pb.GetFailureReportRequest{Network: network.Name(), Format: format, TestError: testError})
 		if err == nil {
 			err = os.WriteFile(path, []byte(response.Text), 0o600)
 		}

@@ -4,6 +4,7 @@ package peerstertest_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -70,6 +71,21 @@ func TestFailedTestLogsTimelineMissingRumorsAndSeed(t *testing.T) {
 		if !strings.Contains(logged, part) {
 			t.Errorf("log does not contain %q:\n%s", part, logged)
 		}
+	}
+}
+
+func TestDiagramEndsWithErrorOfEventLoop(t *testing.T) {
+	t.Parallel()
+	failed, ctx := &failedTest{TB: t}, context.Background()
+	loop, err := peerster.NewEventLoop(ctx, peerstertest.StartNetwork(failed, peerster.WithTopology("line", 2)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = loop.RunUntil(ctx, time.Second, func(context.Context) (bool, error) { return false, errors.New("two leaders") })
+	loop.Close()
+	failed.end()
+	if len(failed.files) != 2 || !strings.Contains(failed.files[1], "two leaders</text>") {
+		t.Errorf("got files %q, want a diagram with the error", failed.files)
 	}
 }
 

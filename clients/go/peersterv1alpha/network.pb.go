@@ -10720,8 +10720,11 @@ type GetFailureReportRequest struct {
 	Format FailureReportFormat `protobuf:"varint,2,opt,name=format,proto3,enum=peerster.v1alpha.FailureReportFormat" json:"format,omitempty"`
 	// Optional. The `digest` of an earlier run that this run is meant to replay.
 	ExpectedDigest string `protobuf:"bytes,3,opt,name=expected_digest,json=expectedDigest,proto3" json:"expected_digest,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Optional. The error with which the test failed. The diagram ends with its first lines, and shows up to 4,000
+	// characters on hover. The other forms ignore this field.
+	TestError     string `protobuf:"bytes,4,opt,name=test_error,json=testError,proto3" json:"test_error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetFailureReportRequest) Reset() {
@@ -10771,6 +10774,13 @@ func (x *GetFailureReportRequest) GetFormat() FailureReportFormat {
 func (x *GetFailureReportRequest) GetExpectedDigest() string {
 	if x != nil {
 		return x.ExpectedDigest
+	}
+	return ""
+}
+
+func (x *GetFailureReportRequest) GetTestError() string {
+	if x != nil {
+		return x.TestError
 	}
 	return ""
 }
@@ -11746,11 +11756,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\rmissing_count\x18\x05 \x01(\x04R\fmissingCount\"Y\n" +
 	"\fCoverageTime\x12\x1a\n" +
 	"\bfraction\x18\x01 \x01(\x01R\bfraction\x12-\n" +
-	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\x9b\x01\n" +
+	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\xba\x01\n" +
 	"\x17GetFailureReportRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12=\n" +
 	"\x06format\x18\x02 \x01(\x0e2%.peerster.v1alpha.FailureReportFormatR\x06format\x12'\n" +
-	"\x0fexpected_digest\x18\x03 \x01(\tR\x0eexpectedDigest\"k\n" +
+	"\x0fexpected_digest\x18\x03 \x01(\tR\x0eexpectedDigest\x12\x1d\n" +
+	"\n" +
+	"test_error\x18\x04 \x01(\tR\ttestError\"k\n" +
 	"\x18GetFailureReportResponse\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12#\n" +

@@ -235,3 +235,18 @@ def test_a_network_that_a_failure_closes_still_has_a_trace(pytester: pytest.Pyte
     result = pytester.runpytest_inprocess()
     result.stdout.fnmatch_lines(["*n1 sends hello*", "trace: *.txt", "diagram: *.svg"])
     result.stdout.no_fnmatch_line("*CLIENT_CLOSED*")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("statement", ["with", "if"], ids=["closed network", "open network"])
+def test_diagram_ends_with_the_error(pytester: pytest.Pytester, statement: str) -> None:
+    pytester.makepyfile(
+        f"""
+        def test_leaders(peerster_network):
+            {statement} peerster_network("line", nodes=2):
+                assert False, "two leaders"
+        """
+    )
+    [line] = [line for line in pytester.runpytest_inprocess().outlines if line.startswith("diagram: ")]
+    diagram = pytester.path / line.removeprefix("diagram: ")
+    assert ">AssertionError: two leaders</text>" in diagram.read_text(encoding="utf-8")

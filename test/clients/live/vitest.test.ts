@@ -61,7 +61,7 @@ test('a failed test writes its trace, and a replay that differs prints a notice 
   const { run } = createProject();
   const output = await run('TEXT=a FAIL=1 npx vitest run replay');
   expect(readFileSync(`${/^trace: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('hello');
-  expect(readFileSync(`${/^diagram: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('<svg');
+  expect(readFileSync(`${/^diagram: (.*)/m.exec(output)?.[1]}`, 'utf8')).toContain('>Error: deliberate failure</text>');
   const command = /to replay this run: (.*)/.exec(output)?.[1];
   expect(await run(`TEXT=a ${command}`)).not.toContain('peerster: sends a message');
   expect(await run(`TEXT=b ${command}`)).toMatch(/peerster: sends a message: .*exit status 0$/s);

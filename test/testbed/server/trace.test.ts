@@ -291,11 +291,34 @@ describe('the diagram', () => {
     expect(svg).not.toMatch(/>down<|NaN|undefined/);
   });
 
+  test("ends with the first rows of the test's error, and shows the rest on hover", async () => {
+    const { networks } = await startNetwork();
+    const testError = `\x1b[31m1 < 2\x1b[0m\n${'word '.repeat(200)}\nlast`;
+    const { text } = await networks.getFailureReport({ format: DIAGRAM, testError });
+    expect(text).toMatch(/>test failed<.*<title>1 &lt; 2\n(word ){200}\nlast<\/title>.*>1 &lt; 2<\/text>/s);
+    expect(text.match(/class="error"/g)).toHaveLength(8);
+  });
+
+  test('shows the full text of a shortened label on hover', async () => {
+    const { send, node, report } = await startApplications();
+    await send({ outputs: [bestEffort('a '.repeat(100)), log('b '.repeat(100))] });
+    await node('n1').sendMessage({ data: new Uint8Array(200).fill(0xfe) });
+    const svg = await report(DIAGRAM);
+    for (const full of ['(a ){100}', '(b ){100}', '(fe){200}'])
+      expect(svg).toMatch(new RegExp(`<title>.*${full}.*</title>.*….*</text></g>`));
+  });
+
   test('shows only the most active nodes of a large network', async () => {
     const { node, report } = await startNetwork({ nodes: 20, topology: 'line', join: [] });
     await node('n20').sendMessage({ text: 'a' });
     expect(await report(DIAGRAM)).toMatch(/Only the 12 most active of 20 nodes.*>n20</s);
   });
+});
+
+test('the notice about a differing replay names PYTHONHASHSEED', async () => {
+  const { networks } = await startNetwork();
+  const { replayNotice } = await networks.getFailureReport({ format: DIGEST_ONLY, expectedDigest: '0' });
+  expect(replayNotice).toContain('PYTHONHASHSEED=0');
 });
 
 describe('the digest', () => {

@@ -32,6 +32,8 @@ type Network struct {
 	Warn func(note string)
 	// BeforeClose, if set, runs at the beginning of every call of Close.
 	BeforeClose func()
+	// AfterRun, if set, receives the result of every run of an event loop.
+	AfterRun func(err error)
 	// ServerOutput is set when the network starts. It returns what the server has printed since then.
 	ServerOutput func() string
 }

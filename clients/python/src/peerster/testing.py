@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+import traceback
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -79,6 +80,7 @@ class StartAioNetwork(Protocol):
 
 
 _MAX_OUTPUT_LINES = 30
+_MAX_ERROR_LENGTH = 4000
 _FLUSH_TIMEOUT_SECONDS = 2.0
 
 _ROUTINE_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b")
@@ -86,7 +88,7 @@ _ROUTINE_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN send
 
 
 def describe_failure(
-    target: Node | Network, trace_directory: Callable[[], Path] | None = None
+    target: Node | Network, trace_directory: Callable[[], Path] | None = None, error: BaseException | None = None
 ) -> list[tuple[str, str]]:
     """Collects diagnostics for a failed test.
 
@@ -94,6 +96,7 @@ def describe_failure(
         target: A node or a network that the test used.
         trace_directory: A function that returns an existing directory. If it is set, a network's trace is written there
             as a text file and as a Lamport diagram, and the report contains both paths.
+        error: The exception that failed the test. The diagram ends with its text.
 
     Returns:
         Report sections as (heading, text) pairs: the recent output of a node, or a network's timeline of faults,
@@ -101,13 +104,13 @@ def describe_failure(
     """
     try:
         if isinstance(target, Network):
-            return _network_sections(target, trace_directory)
+            return _network_sections(target, trace_directory, error)
         # A node writes its output after it has responded to a call, but before it handles the next call.
         with suppress(PeersterError):
             target._call(target.rpc.GetNode, GetNodeRequest(), _FLUSH_TIMEOUT_SECONDS)
         return _process_sections(target, f"node {target.name}")
-    except PeersterError as error:
-        unavailable = (f"peerster {target.address}", f"no further diagnostics are available: {error}")
+    except PeersterError as cause:
+        unavailable = (f"peerster {target.address}", f"no further diagnostics are available: {cause}")
         return [*_process_sections(target, target.address), unavailable]
 
 
@@ -117,14 +120,21 @@ def _process_sections(target: Node | Network, name: str) -> list[tuple[str, str]
     return [(f"peerster {name}, recent output", "\n".join(lines))] if lines else []
 
 
-def _network_sections(network: Network, trace_directory: Callable[[], Path] | None) -> list[tuple[str, str]]:
+def _network_sections(
+    network: Network, trace_directory: Callable[[], Path] | None, error: BaseException | None
+) -> list[tuple[str, str]]:
     report = network._call(network.rpc.GetFailureReport, pb.GetFailureReportRequest(network=network.name))
     title = f"peerster network {network.name} (seed {network.seed})"
-    files = [] if trace_directory is None else _write_trace(network, trace_directory)
+    files = [] if trace_directory is None else _write_trace(network, trace_directory, _format_error(error))
     return [*_process_sections(network, network.address), (title, "\n".join([report.text, *files]))]
 
 
-def _write_trace(network: Network, trace_directory: Callable[[], Path]) -> list[str]:
+def _format_error(error: BaseException | None) -> str:
+    text = "" if error is None else "".join(traceback.format_exception_only(type(error), error))
+    return text[:_MAX_ERROR_LENGTH].encode(errors="backslashreplace").decode()  # Protobuf rejects lone surrogates.
+
+
+def _write_trace(network: Network, trace_directory: Callable[[], Path], test_error: str) -> list[str]:
     """Returns a line for each file, with its path or the reason why it is missing."""
     lines = []
     for label, suffix, form in (
@@ -132,7 +142,7 @@ def _write_trace(network: Network, trace_directory: Callable[[], Path]) -> list[
         ("diagram", "svg", pb.FAILURE_REPORT_FORMAT_DIAGRAM),
     ):
         try:
-            request = pb.GetFailureReportRequest(network=network.name, format=form)
+            request = pb.GetFailureReportRequest(network=network.name, format=form, test_error=test_error)
             path = trace_directory() / f"{quote(network.name, safe='')}-seed-{network.seed}.{suffix}"
             path.write_text(network._call(network.rpc.GetFailureReport, request).text, encoding="utf-8")
             lines.append(f"{label}: {path}")

@@ -222,7 +222,9 @@ def pytest_runtest_makereport(
     if is_end and (report.failed or expected) and (notice := check_replay(digests, expected)):
         setattr(report, _NOTICE_ATTRIBUTE, notice)
     if report.failed and is_relevant:
-        report.sections.extend(item.config.stash[_OWNERS].describe(owners))
+        report.sections.extend(
+            item.config.stash[_OWNERS].describe(owners, call.excinfo.value if call.excinfo else None)
+        )
         seeds = {seed for owner in owners for seed in owner.seeds}
         command = replay_command(item, seeds, [digest.value for digest in digests] if is_end else [])
         report.sections.append(("peerster, command to reproduce", command))

@@ -107,10 +107,10 @@ class Factory:
             digest = Digest(network)
             owner.digests.append(digest)
 
-            def before_close(is_raising: bool) -> None:
+            def before_close(error: BaseException | None) -> None:
                 digest.update(self._owners.digests(self._owners.item), self._options.digests)
-                if is_raising:
-                    self._owners.save_report(network)
+                if error is not None:
+                    self._owners.save_report(network, error)
 
             network._before_close = before_close
         owner.network_seeds.append(network.seed)

@@ -48,12 +48,14 @@ class Owner:
         if self._has_ended:  # Another thread was still starting the resource.
             self.end()
 
-    def describe(self, trace_directory: Callable[[], Path] | None) -> list[tuple[str, str]]:
+    def describe(
+        self, trace_directory: Callable[[], Path] | None, error: BaseException | None
+    ) -> list[tuple[str, str]]:
         from peerster.testing import describe_failure
 
         # A loop can close thousands of networks. Only the last closed resource can be relevant to the failure.
         shown = [each for each in self.resources if not each._closed or each is self.resources[-1]]
-        sections = [section for each in shown for section in describe_failure(each, trace_directory)]
+        sections = [section for each in shown for section in describe_failure(each, trace_directory, error)]
         return [*self.saved_sections, *sections]
 
     def end(self) -> None:
@@ -116,19 +118,19 @@ class Owners:
         """Returns the digests that belong in the replay command of the current test."""
         return [digest for owner in self.of_test(item) for digest in owner.digests][:MAX_DIGESTS]
 
-    def describe(self, owners: list[Owner]) -> list[tuple[str, str]]:
+    def describe(self, owners: list[Owner], error: BaseException | None) -> list[tuple[str, str]]:
         """Returns the report sections of a failed test, and writes its traces to a new temporary directory."""
         name, directories = re.sub(r"\W", "_", self.item.name, flags=re.ASCII)[:60], self.directories
         trace_directory = cache(partial(directories.mktemp, f"{name}-trace")) if directories else None
-        return [section for owner in owners for section in owner.describe(trace_directory)]
+        return [section for owner in owners for section in owner.describe(trace_directory, error)]
 
-    def save_report(self, network: Network) -> None:
+    def save_report(self, network: Network, error: BaseException) -> None:
         """Describes a network of the test that an exception is about to close, in case the exception fails the test."""
         if network in self._test.resources:
             closing = Owner()
             closing.add(network)
             self._test.resources.remove(network)
-            self._test.saved_sections += self.describe([closing])
+            self._test.saved_sections += self.describe([closing], error)
 
     def _example_owner(self) -> Owner | None:
         hypothesis = sys.modules.get("hypothesis.control")
@@ -139,8 +141,8 @@ class Owners:
         is_reported = hypothesis.current_build_context().is_final  # False during generation and shrinking.
 
         def end_example() -> None:
-            if is_reported and sys.exc_info()[1] is not None:
-                test.saved_sections += self.describe([example])
+            if is_reported and (error := sys.exc_info()[1]) is not None:
+                test.saved_sections += self.describe([example], error)
             example.end()
 
         hypothesis.cleanup(end_example)

@@ -75,9 +75,9 @@ export class TestScope {
   }
 
   /** Returns diagnostics for each open client, or the last output of its process if the process does not respond. */
-  describe(testName: string | undefined): Promise<readonly string[]> {
+  describe(testName: string | undefined, testError?: string): Promise<readonly string[]> {
     const descriptions = Array.from(this.clients, ([client, earlierLineCount]) =>
-      describeFailure(client, testName).catch(({ message }: Error) => {
+      describeFailure(client, testName, testError).catch(({ message }: Error) => {
         const { output, lineCount } = client.program;
         const count = Math.min(lineCount - earlierLineCount, MAX_FALLBACK_LINES);
         return [`cannot collect diagnostics: ${message}`, ...output.slice(output.length - count)].join('\n  ');

@@ -92,8 +92,9 @@ async function provideScope(task: TestContext['task'], use: (scope: TestScope) =
   if (notice !== '') process.stderr.write(`peerster: ${task.name}: ${notice}\n`);
   if (error !== undefined) {
     const testName = task.fails === true ? undefined : task.name; // An expected failure leaves no files behind.
+    const testError = `${error.name ?? 'Error'}: ${error.message}`;
     for (const each of [suiteScope, scope])
-      for (const text of await each.describe(testName)) appendToError(error, text);
+      for (const text of await each.describe(testName, testError)) appendToError(error, text);
     const seeds = new Set([...suiteScope.seeds, ...scope.seeds]);
     appendToError(error, `to replay this run: ${formatReplayCommand(task, settings, seeds, check.digests)}`);
   }

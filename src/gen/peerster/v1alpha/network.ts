@@ -2906,6 +2906,11 @@ export interface GetFailureReportRequest {
   format: FailureReportFormat;
   /** Optional. The `digest` of an earlier run that this run is meant to replay. */
   expectedDigest: string;
+  /**
+   * Optional. The error with which the test failed. The diagram ends with its first lines, and shows up to 4,000
+   * characters on hover. The other forms ignore this field.
+   */
+  testError: string;
 }
 
 /** Response message for NetworkService.GetFailureReport. */
@@ -19475,7 +19480,7 @@ export const CoverageTime: MessageFns<CoverageTime> = {
 };
 
 function createBaseGetFailureReportRequest(): GetFailureReportRequest {
-  return { network: "", format: 0, expectedDigest: "" };
+  return { network: "", format: 0, expectedDigest: "", testError: "" };
 }
 
 export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
@@ -19488,6 +19493,9 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
     }
     if (message.expectedDigest !== "") {
       writer.uint32(26).string(message.expectedDigest);
+    }
+    if (message.testError !== "") {
+      writer.uint32(34).string(message.testError);
     }
     return writer;
   },
@@ -19529,6 +19537,14 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
             message.expectedDigest = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.testError = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -19550,6 +19566,11 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
         : isSet(object.expected_digest)
         ? globalThis.String(object.expected_digest)
         : "",
+      testError: isSet(object.testError)
+        ? globalThis.String(object.testError)
+        : isSet(object.test_error)
+        ? globalThis.String(object.test_error)
+        : "",
     };
   },
 
@@ -19564,6 +19585,9 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
     if (message.expectedDigest !== "") {
       obj.expectedDigest = message.expectedDigest;
     }
+    if (message.testError !== "") {
+      obj.testError = message.testError;
+    }
     return obj;
   },
 
@@ -19575,6 +19599,7 @@ export const GetFailureReportRequest: MessageFns<GetFailureReportRequest> = {
     message.network = object.network ?? "";
     message.format = object.format ?? 0;
     message.expectedDigest = object.expectedDigest ?? "";
+    message.testError = object.testError ?? "";
     return message;
   },
 };

@@ -15,6 +15,9 @@ import { describeEvent, formatMessageNumber, type TraceView } from './trace-text
 
 const MAX_COLUMNS = 12;
 const MAX_LABEL_LENGTH = 44;
+/** Maximum number of visible rows of the test's error, and of its characters on hover. */
+const MAX_ERROR_ROWS = 8;
+const MAX_ERROR_LENGTH = 4_000;
 /** The width of a character of the monospaced font. */
 const CHARACTER_WIDTH = 7;
 const MIN_COLUMN_WIDTH = 190;
@@ -39,6 +42,7 @@ path{fill:none;stroke-width:1.2}g:hover>path{stroke-width:3}
 .name{font-weight:700;fill:#fff;text-anchor:middle}.time{fill:#59636e;text-anchor:end}.dim{fill:#6e7781}
 .line{stroke:#afb8c1;stroke-width:2}.repeat{stroke-dasharray:3 3}.cross{stroke:#cf222e;stroke-width:1.8}
 .labels .log{stroke:none;fill:#3d444d;font-style:italic}.alert{fill:#cf222e;font-weight:700}.note{fill:#eaeef2}
+.failure{fill:#ffebe9}.labels .error{stroke:none;fill:#a40e26}
 .down{fill:#57606a}.paused{fill:#d4a72c}.wait{fill:#80ccff}.app{fill:#fff;stroke:#57606a}
 .band{fill:#d4a72c;fill-opacity:.11}.bar{fill:#fae17d}.fault{fill:#7d4e00;font-weight:700}.edge{stroke:#d4a72c}
 ${COLORS.map((color, index) => `.c${index}{stroke:${color};marker-end:url(#a${index})}`).join('')}`;
@@ -62,8 +66,8 @@ interface Column {
   wait?: Period | undefined;
 }
 
-export function renderDiagram(view: TraceView): string {
-  return new Diagram(view).render();
+export function renderDiagram(view: TraceView, testError: string): string {
+  return new Diagram(view).render(testError);
 }
 
 class Diagram {
@@ -100,7 +104,7 @@ class Diagram {
     );
   }
 
-  render(): string {
+  render(testError: string): string {
     const { view, layers, width, columns } = this;
     this.drawNames(0);
     for (const event of view.events) this.draw(event);
@@ -108,6 +112,7 @@ class Diagram {
     for (const text of this.faults.keys()) this.endFault(text, end);
     for (const column of columns.values()) this.endPeriods(column, end);
     this.drawAcross(end, 'cross', 'alert', view.end.text);
+    const bottom = this.drawError(end, testError);
     const hidden = view.names.length - columns.size;
     const notes = [
       `Time runs downward, not to scale. Hover for details. ${view.completeness.split(' (', 1)[0]?.replace(/\.?$/, '.')}`,
@@ -115,7 +120,7 @@ class Diagram {
     ];
     const legend = drawLegend(this.symbols, 46 + notes.length * ROW_HEIGHT, width);
     const top = legend.y + 28;
-    const height = top + end + 16;
+    const height = top + bottom + 16;
     const markers = COLORS.map(
       (color, index) =>
         `<marker id="a${index}" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="8" markerHeight="8" markerUnits="userSpaceOnUse" orient="auto"><polygon points="0,1 8,4 0,7" fill="${color}"/></marker>`,
@@ -233,6 +238,21 @@ class Diagram {
     if (lineStyle !== undefined)
       this.layers.periods.push(`<path class="${lineStyle}" d="M${TIME_X + 6} ${y}H${this.width - 8}"/>`);
     this.layers.labels.push(titled(description, text(MARGIN + 8, y - 4, textStyle, label)));
+  }
+
+  /** Draws the test's error below the position `y`, and returns the position of its lower edge. */
+  private drawError(y: number, error: string): number {
+    const plain = error.replace(/\p{Cc}\[[\d;]*m/gu, '').replaceAll('\t', '  '); // Test runners color their errors.
+    const lines = shorten(plain.trim(), MAX_ERROR_LENGTH).split(/\r?\n/).map(escapeControls);
+    const width = this.width - TIME_X - 14;
+    const length = Math.floor((width - 16) / CHARACTER_WIDTH);
+    const rows = lines.flatMap((line) => line.match(new RegExp(`.{1,${length}}(?: |$)|.{${length}}`, 'gu')) ?? []);
+    if (rows.length === 0) return y;
+    if (rows.length > MAX_ERROR_ROWS) rows.splice(MAX_ERROR_ROWS - 1, rows.length, '… (hover for more)');
+    const height = rows.length * ROW_HEIGHT + 10;
+    const labels = rows.map((row, index) => text(TIME_X + 14, y + 2 + (index + 1) * ROW_HEIGHT, 'error', row));
+    this.layers.labels.push(titled(lines, rect(TIME_X + 6, y + 1, width, height, 'failure') + labels.join('')));
+    return y + height;
   }
 
   private drawNames(y: number): void {
@@ -380,8 +400,9 @@ function text(x: number, y: number, style: string, content: string): string {
   return `<text${style && ` class="${style}"`} x="${x}" y="${y}">${escapeXml(content)}</text>`;
 }
 
-function titled(title: string, markup: string): string {
-  return `<g><title>${escapeXml(title)}</title>${markup}</g>`;
+/** Adds a tooltip with one or several lines. */
+function titled(title: string | readonly string[], markup: string): string {
+  return `<g><title>${[title].flat().map(escapeXml).join('\n')}</title>${markup}</g>`;
 }
 
 function escapeXml(content: string): string {

@@ -31,7 +31,7 @@ export function createPreview(payload: Payload, hash = hashPayload(payload)): Pr
 }
 
 /** Shows a binary payload as a quoted string if it consists mostly of ASCII text, and otherwise in hexadecimal. */
-export function formatPreview({ text, byteCount }: Preview, maxLength = MAX_PREVIEW_LENGTH): string {
+export function formatPreview({ text, byteCount }: Preview, maxLength = Number.POSITIVE_INFINITY): string {
   if (byteCount === undefined) return shorten(text, maxLength);
   const escaped = text.replace(/[^ -~…]/g, (byte) => `\\x${toHex(byte, 2)}`);
   const shown = escaped.length <= 2 * text.length ? `"${escaped}"` : text.replace(/[^…]/g, (byte) => toHex(byte, 2));

@@ -2,7 +2,11 @@
 
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { ExplainRequest, FailureReportFormat } from '../../../gen/peerster/v1alpha/network.js';
+import {
+  ExplainRequest,
+  FailureReportFormat,
+  type GetFailureReportRequest,
+} from '../../../gen/peerster/v1alpha/network.js';
 import { formatCount } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { Engine } from '../../engines/engine.js';
@@ -52,17 +56,21 @@ export const getFailureReport: NetworkHandler<'getFailureReport'> = async (hoste
   const expected = escapeControls(shorten(request.expectedDigest, 40));
   const hasDiverged = digest !== '' && expected !== '' && digest !== expected;
   const replayNotice = hasDiverged ? describeDivergence(digest, expected) : '';
-  return { text: await render(hosted, request.format, call), digest, replayNotice };
+  return { text: await render(hosted, request, call), digest, replayNotice };
 };
 
-function render(hosted: HostedNetwork, format: FailureReportFormat, call: CallContext): string | Promise<string> {
+function render(
+  hosted: HostedNetwork,
+  { format, testError }: GetFailureReportRequest,
+  call: CallContext,
+): string | Promise<string> {
   switch (format) {
     case FailureReportFormat.FAILURE_REPORT_FORMAT_UNSPECIFIED:
       return summarize(hosted, call);
     case FailureReportFormat.FAILURE_REPORT_FORMAT_TRACE:
       return renderWithinLimit(hosted, (view) => formatTrace(view, describeConditions(hosted)));
     case FailureReportFormat.FAILURE_REPORT_FORMAT_DIAGRAM:
-      return renderWithinLimit(hosted, renderDiagram);
+      return renderWithinLimit(hosted, (view) => renderDiagram(view, testError));
     case FailureReportFormat.FAILURE_REPORT_FORMAT_DIGEST_ONLY:
       return '';
     case FailureReportFormat.UNRECOGNIZED:

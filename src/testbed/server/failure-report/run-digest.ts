@@ -42,7 +42,8 @@ export function describeDivergence(digest: string, expected: string): string {
   return [
     `this replay differs from the original run (digest ${digest}, expected ${expected}). The usual causes are:`,
     '  - a change to the program, the test or the version of Peerster, which is expected after a fix',
-    '  - iteration over a set or a map whose order varies between runs',
+    '  - iteration over a set or a map whose order varies between runs, also inside a library',
+    '    (in Python, set PYTHONHASHSEED=0 for both the search and the replay)',
     '  - unseeded randomness or the wall clock, also inside a library, for example in an election timer',
     '  - threads, goroutines or timers that run outside the event loop',
   ].join('\n');

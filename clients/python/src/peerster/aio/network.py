@@ -97,7 +97,7 @@ class Network:
         self._node_template._owns_channel = False
         self.rpc = self._node_template._network_rpc
         self._release: Callable[[], None] | None = None
-        self._before_close: Callable[[bool], None] | None = None
+        self._before_close: Callable[[BaseException | None], None] | None = None
         self._closed = False
         self._clients: dict[str, Node] = {}
         self._gossip_addresses: dict[str, str] = {}
@@ -242,7 +242,7 @@ class Network:
         """Closes the connection, and stops the network if ``start`` or a pytest fixture started it. Idempotent."""
         before_close, self._before_close = self._before_close, None
         if before_close is not None:
-            await run_blocking(partial(before_close, sys.exc_info()[1] is not None))
+            await run_blocking(partial(before_close, sys.exc_info()[1]))
         self._closed = True
         await close_channel(self._channel)
         if self._release is not None:

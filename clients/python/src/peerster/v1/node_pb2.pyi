@@ -1107,9 +1107,11 @@ class SendMessageRequest(google.protobuf.message.Message):
     """
     best_effort: builtins.bool
     """Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
-    never waits for a route, the congestion window or the disk. Without a route or room, the node drops and counts the
-    message, and the call still succeeds. No node stores the message, so it reaches only the watchers that are connected
-    to the destination when it arrives. Requires `destination`, and cannot be combined with `request_id`.
+    never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
+    to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
+
+    No node stores the message, so it reaches only the watchers that are connected to the destination when it
+    arrives. Requires `destination`, and cannot be combined with `request_id`.
 
     A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
     private message, and so do the nodes behind it on the route.

@@ -5062,20 +5062,26 @@ class GetFailureReportRequest(google.protobuf.message.Message):
     NETWORK_FIELD_NUMBER: builtins.int
     FORMAT_FIELD_NUMBER: builtins.int
     EXPECTED_DIGEST_FIELD_NUMBER: builtins.int
+    TEST_ERROR_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     format: global___FailureReportFormat.ValueType
     """Optional. The form of the response's `text`. The default is the summary."""
     expected_digest: builtins.str
     """Optional. The `digest` of an earlier run that this run is meant to replay."""
+    test_error: builtins.str
+    """Optional. The error with which the test failed. The diagram ends with its first lines, and shows up to 4,000
+    characters on hover. The other forms ignore this field.
+    """
     def __init__(
         self,
         *,
         network: builtins.str = ...,
         format: global___FailureReportFormat.ValueType = ...,
         expected_digest: builtins.str = ...,
+        test_error: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["expected_digest", b"expected_digest", "format", b"format", "network", b"network"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["expected_digest", b"expected_digest", "format", b"format", "network", b"network", "test_error", b"test_error"]) -> None: ...
 
 global___GetFailureReportRequest = GetFailureReportRequest
 
