@@ -313,6 +313,9 @@ func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, er
 // remain, and nodes that the caller kills or pauses stay that way. InjectRandomFaults fails with reason INVALID_REQUEST
 // if a kind is unknown or the duration is not positive.
 //
+// In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
+// allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.
+//
 // Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their order
 // matters, create the network with [WithStorage], or put a version in the payload.
 //

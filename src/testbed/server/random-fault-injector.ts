@@ -4,6 +4,9 @@
 // caller, who cannot know the schedule. The injector therefore stops only nodes that are up, and brings back only nodes
 // that it still holds. It holds a node from the start of an outage until anything else changes the node's state, or
 // until a command takes the node over. Each action is recorded like a command, so a replay needs no random schedule.
+//
+// In virtual time with an event loop, some seeds use a `RaceSchedule` instead. Its restarts are not drawn in advance, but
+// follow the replies that the loop's `ReplyDetector` reports.
 
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -11,7 +14,13 @@ import type { RandomFaults } from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
 import { readWholeMs } from '../engines/fault-messages.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
-import { drawRandomFaults, type FaultEpisode, type NodeOutage } from '../scenario/churn/random-faults.js';
+import {
+  drawRaceSchedule,
+  drawRandomFaults,
+  type FaultEpisode,
+  type NodeOutage,
+  type RandomFaultLimits,
+} from '../scenario/churn/random-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { selectNodes } from './select-nodes.js';
@@ -26,11 +35,17 @@ interface InjectorHost {
   readonly network: ScenarioRunner;
   readonly commands: { add(command: TimelineCommand): void };
   readonly stoppingNodes: ReadonlySet<number>;
+  readonly eventLoopCount: number;
   readonly closing: AbortSignal;
   runExclusively(command: () => Promise<void>): Promise<void>;
 }
 
 export class RandomFaultInjector {
+  /** Probability of a restart after a reply, or undefined if no race schedule has started. It depends only on the seed. */
+  restartProbability: number | undefined;
+  /** Network time until which each node can restart after a reply, by node index. */
+  private readonly raceEndTimes = new Map<number, number>();
+  private readonly restartRandom: Random;
   /** The outage that holds each stopped node, by node index. */
   private readonly outages = new Map<number, NodeOutage>();
   /** End times of the schedules that may still be running, in milliseconds of network time. */
@@ -38,6 +53,7 @@ export class RandomFaultInjector {
   private scheduleCount = 0;
 
   constructor(private readonly hosted: InjectorHost) {
+    this.restartRandom = new Random(hosted.engine.seed).fork('restarts after replies');
     hosted.engine.observe({
       onNodeChange: (_at, node, change) => {
         const ownChange = this.outages.get(node)?.do === 'crash' ? 'crashed' : 'paused';
@@ -64,10 +80,26 @@ export class RandomFaultInjector {
       selectNodes(engine, selection, random.fork('targets')).map((node) => engine.names[node] as string);
     const [targets, names] = [select(nodes), select()];
     if (names.length === 0) throw invalidRequest('the network has no nodes; add a node first');
-    this.scheduleNext(drawRandomFaults({ from: 0, until, kinds, targets, names }, random), now, now + until);
+    const limits = { from: 0, until, kinds, targets, names };
+    if (!this.tryStartRaces(limits)) this.scheduleNext(drawRandomFaults(limits, random), now, now + until);
     this.scheduleCount++;
     this.endTimes.push(now + until);
     return now + until;
+  }
+
+  /** Reports whether a running race schedule targets the node. */
+  restartsAfterReplies(node: number): boolean {
+    return this.hosted.engine.time.now < (this.raceEndTimes.get(node) ?? 0);
+  }
+
+  /** May restart a node whose application has just replied. The node first sends the packets that are due. */
+  onReply(node: number): void {
+    if (!this.restartsAfterReplies(node) || !this.restartRandom.chance(this.restartProbability ?? 0)) return;
+    const { names, time } = this.hosted.engine;
+    this.runAt(
+      time.now,
+      () => void this.stopNodes({ do: 'crash', nodes: [names[node] as string] }, time.now, time.now),
+    );
   }
 
   /** Reports whether a node is down or paused because of a random fault. */
@@ -85,6 +117,21 @@ export class RandomFaultInjector {
     for (const node of nodes) this.outages.delete(node);
     await this.bringBack(down, 'crash');
     return remaining;
+  }
+
+  /** Starts a race schedule if the network, the limits and the seed call for it, and reports whether it has. */
+  private tryStartRaces(limits: RandomFaultLimits): boolean {
+    const { engine, eventLoopCount } = this.hosted;
+    if (!engine.time.isVirtual || eventLoopCount === 0) return false;
+    // All calls draw the same values, so that repeated calls do not mix both schedules in one run.
+    const races = drawRaceSchedule(limits, new Random(engine.seed).fork('races'));
+    if (races === undefined) return false;
+    const endTime = engine.time.now + limits.until;
+    this.restartProbability = races.restartProbability;
+    for (const node of limits.targets.map((name) => engine.find(name) as number))
+      this.raceEndTimes.set(node, Math.max(endTime, this.raceEndTimes.get(node) ?? 0));
+    this.addFault(races.delay, endTime);
+    return true;
   }
 
   /** Keeps one timer per schedule, so that a long schedule needs no more memory than a short schedule. */

@@ -53,7 +53,35 @@ export function stopsNodes(kind: string): kind is NodeOutage['do'] {
  * @throws INVALID_REQUEST if a kind is unknown, or if all kinds need links and there is only one node.
  */
 export function drawRandomFaults(limits: RandomFaultLimits, random: Random): Generator<FaultEpisode, void> {
-  const { kinds, names } = limits;
+  const allowed = listAllowedKinds(limits);
+  const subset = 1 + random.fork('kinds').below(2 ** allowed.length - 1);
+  const chosen = allowed.filter((_, bit) => (subset >> bit) & 1);
+  return mergeEpisodes(chosen.map((kind) => new FaultSource(kind, limits, random.fork(kind))));
+}
+
+/** The faults of a seed that aims at races. */
+export interface RaceSchedule {
+  /** The delay that lasts for the whole schedule, so that the rounds of a protocol overlap. */
+  readonly delay: LinkFault;
+  /** Probability that a target restarts after a reply, which is often between two competing requests. */
+  readonly restartProbability: number;
+}
+
+/** Fraction of the seeds that aim at races. Other faults make races rarer, so these seeds have no other faults. */
+const RACE_FRACTION = 1 / 3;
+
+/**
+ * Returns a schedule that replaces the result of `drawRandomFaults`, or undefined if this seed does not aim at races or
+ * the limits exclude delays or crashes. Throws the errors of `drawRandomFaults`.
+ */
+export function drawRaceSchedule(limits: RandomFaultLimits, random: Random): RaceSchedule | undefined {
+  const allowed = listAllowedKinds(limits);
+  if (!allowed.includes('delay') || !allowed.includes('crash') || !random.chance(RACE_FRACTION)) return undefined;
+  const fault: Fault = { kind: 'delay', distribution: 'uniform', min: 0, max: logUniform(random, 30, 2_000) };
+  return { delay: { on: selectTargetLinks(limits), fault }, restartProbability: (10 + random.below(61)) / 100 };
+}
+
+function listAllowedKinds({ kinds, names }: RandomFaultLimits): Kind[] {
   const unknown = kinds.find((kind) => !RANDOM_FAULT_KINDS.includes(kind as Kind));
   if (unknown !== undefined)
     throw invalidRequest(`invalid fault kind "${unknown}": must be one of ${RANDOM_FAULT_KINDS.join(', ')}`);
@@ -62,9 +90,7 @@ export function drawRandomFaults(limits: RandomFaultLimits, random: Random): Gen
   );
   if (allowed.length === 0)
     throw invalidRequest(`${kinds.join(', ')} cannot affect a single node; add nodes, or allow crash or pause`);
-  const subset = 1 + random.fork('kinds').below(2 ** allowed.length - 1);
-  const chosen = allowed.filter((_, bit) => (subset >> bit) & 1);
-  return mergeEpisodes(chosen.map((kind) => new FaultSource(kind, limits, random.fork(kind))));
+  return allowed;
 }
 
 /** Orders the episodes of all kinds by time, and spares the nodes that are already stopped. */
@@ -121,7 +147,7 @@ class FaultSource {
     private readonly random: Random,
   ) {
     this.intensity = {
-      maxCalmMs: this.logUniform(300, 6_000),
+      maxCalmMs: logUniform(random, 300, 6_000),
       short: 0.1 + 0.5 * random.fraction(),
       overlap: 0.4 * random.fraction(),
       group: 0.5 * random.fraction(),
@@ -139,10 +165,10 @@ class FaultSource {
       : random.chance(LONG_PROBABILITY)
         ? LONG_MS
         : MEDIUM_MS;
-    const duration = this.logUniform(min, max);
+    const duration = logUniform(random, min, max);
     const action = this.drawAction();
     this.relapsing = action.do !== 'fault' && random.chance(RELAPSE_PROBABILITY) ? action.nodes : undefined;
-    if (this.relapsing !== undefined) this.nextAt += duration + this.logUniform(...SHORT_MS);
+    if (this.relapsing !== undefined) this.nextAt += duration + logUniform(random, ...SHORT_MS);
     else if (random.chance(intensity.overlap)) this.nextAt += this.upTo(duration);
     else this.nextAt += duration + this.upTo(intensity.maxCalmMs);
     return { at, end: Math.min(at + duration, this.limits.until), action };
@@ -155,7 +181,7 @@ class FaultSource {
       return { do: 'fault', fault: { on: this.drawPartition(), fault: { kind: 'linkFailure' } } };
     const fault: Fault =
       kind === 'delay'
-        ? { kind, distribution: 'uniform', min: 0, max: this.logUniform(10, 2_000) } // Also reorders packets.
+        ? { kind, distribution: 'uniform', min: 0, max: logUniform(random, 10, 2_000) } // Also reorders packets.
         : { kind, probability: (5 + random.below(kind === 'loss' ? 76 : 96)) / 100 };
     return { do: 'fault', fault: { on: this.drawLinks(), fault } };
   }
@@ -170,10 +196,10 @@ class FaultSource {
 
   /** Selects the links of all targets, or the links of one target in one or both directions. */
   private drawLinks(): LinkSelector {
-    const { targets, names } = this.limits;
+    const { targets } = this.limits;
     if (this.random.chance(0.5))
       return { links: this.pick(['of', 'of', 'into', 'outOf'] as const), groups: [[this.pick(targets)]] };
-    return targets.length === names.length ? { links: 'all' } : { links: 'of', groups: [targets] };
+    return selectTargetLinks(this.limits);
   }
 
   /**
@@ -208,9 +234,13 @@ class FaultSource {
   private upTo(max: number): number {
     return 1 + Math.floor(max * this.random.fraction());
   }
+}
 
-  /** Returns an integer between two positive bounds. Every order of magnitude is equally likely. */
-  private logUniform(min: number, max: number): number {
-    return Math.round(max * exp(this.random.fraction() * ln(min / max)));
-  }
+/** Returns an integer between two positive bounds. Every order of magnitude is equally likely. */
+function logUniform(random: Random, min: number, max: number): number {
+  return Math.round(max * exp(random.fraction() * ln(min / max)));
+}
+
+function selectTargetLinks({ targets, names }: RandomFaultLimits): LinkSelector {
+  return targets.length === names.length ? { links: 'all' } : { links: 'of', groups: [targets] };
 }

@@ -17,6 +17,7 @@ import { Applications } from './applications.js';
 import { HandlerCalls, toCallError } from './handler-calls.js';
 import { LivelockDetector } from './livelock.js';
 import { LoopTracer } from './loop-tracer.js';
+import { ReplyDetector } from './reply-detector.js';
 import { Scheduler } from './scheduler.js';
 
 /** Maximum network time between two checks of a condition that can change without an event. */
@@ -32,6 +33,7 @@ export class LoopSession {
   private readonly applications: Applications;
   private readonly calls: HandlerCalls;
   private readonly tracer: LoopTracer;
+  private readonly replies: ReplyDetector;
   private readonly waiter = new Waiter();
   private readonly stopObserving: () => void;
   private detector = new LivelockDetector(0);
@@ -53,6 +55,7 @@ export class LoopSession {
     this.applications = new Applications(hosted, this.scheduler, maxClockOffsetMs, () => this.waiter.wake());
     this.calls = new HandlerCalls(hosted, methods, stream);
     this.tracer = new LoopTracer(hosted.trace, this.time);
+    this.replies = new ReplyDetector(hosted);
     this.stopObserving = hosted.engine.observe({
       onNodeChange: (_at, node, change) => {
         this.applications.onNodeChange(node, change);
@@ -130,6 +133,7 @@ export class LoopSession {
       if (output?.$case === 'log') this.tracer.onLog(task ?? taskId, output.value);
       if (output?.$case !== 'send' || task === undefined) continue;
       this.tracer.endBackdating();
+      this.replies.onSend(task, output.value.destination);
       const error = await this.calls.send(task, output.value);
       this.livelock?.recordCause(`a handler of ${this.hosted.engine.names[task.node ?? -1] ?? 'the loop'}`);
       firstError ??= error;
@@ -139,7 +143,10 @@ export class LoopSession {
   }
 
   private consume(count: number): void {
-    this.scheduler.consume(count, this.tracer.onConsumed);
+    this.scheduler.consume(count, (task, payload) => {
+      this.tracer.onConsumed(task, payload);
+      this.replies.onConsumed(task, payload);
+    });
     this.livelock?.recordEvents(count);
   }
 
@@ -188,6 +195,7 @@ export class LoopSession {
     if (this.lastRoundAt > deadline) return end;
     const livelock = this.livelock?.check();
     if (livelock !== undefined) return this.reportLivelock(livelock);
+    this.replies.onRoundEnd();
     do {
       await this.runNetwork(Math.min(wakeAt, deadline, scheduler.nextTimerAt()));
       batch = await this.offer();
@@ -235,6 +243,7 @@ export class LoopSession {
     const task = scheduler.findTask(call.taskId);
     if (task === undefined) return { batch: await this.offer() };
     if (task.isSuspended) throw invalidRequest(`task ${task.id} is suspended; wait for its "resumed" event`);
+    this.replies.onCall(task, call);
 
     // Whether a call suspends its task must not depend on the speed of the machine. A call that can wait for virtual
     // time therefore counts as waiting if it needs more than the pending promise callbacks.

@@ -43,14 +43,14 @@ export class LoopTracer {
     this.backdatedCount = undefined;
   }
 
-  readonly onConsumed = (task: LoopTask, payload: EventPayload): void => {
+  onConsumed(task: LoopTask, payload: EventPayload): void {
     const node = task.node as number;
     if (payload.$case === 'message') this.trace.recordDelivery(this.stamp(), node, payload.value);
     else if (payload.$case === 'resumed') this.onResumed(task, payload.value);
     else if (payload.$case === 'started' || payload.$case === 'stopped')
       this.trace.recordApplication(this.stamp(), node, payload.$case);
     if (payload.$case === 'started') setBounded(this.nodes, task.id, node, MAX_RECENT_TASKS);
-  };
+  }
 
   /** @param task The task, or its ID if the task has ended. */
   onLog(task: LoopTask | number, { level, text }: LogLine): void {

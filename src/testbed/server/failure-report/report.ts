@@ -92,12 +92,17 @@ async function summarize(hosted: HostedNetwork, call: CallContext): Promise<stri
   return [...lines, ...(await describePrograms(hosted.engine))].join('\n');
 }
 
-function describeConditions({ engine, faults, clockOffsets }: HostedNetwork): string[] {
+function describeConditions({ engine, faults, randomFaults, clockOffsets }: HostedNetwork): string[] {
   const baseline = faults
     .listBaseline()
     .filter(({ id }) => id !== DEFAULT_JITTER.id)
     .map(describeActiveFault);
   const lines = baseline.length === 0 ? [] : [`links: ${formatNames(baseline)}`];
+  const { restartProbability } = randomFaults;
+  if (restartProbability !== undefined)
+    lines.push(
+      `race schedule: packets are delayed, and a node restarts after a reply with probability ${restartProbability}`,
+    );
   if (clockOffsets.size === 0) return lines;
   const offsets = Array.from(clockOffsets, ([name, ms]) => `${name} ${ms < 0 ? '' : '+'}${formatSeconds(ms)}`);
   return [

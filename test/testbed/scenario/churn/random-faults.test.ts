@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import {
+  drawRaceSchedule,
   drawRandomFaults,
   type FaultEpisode,
   RANDOM_FAULT_KINDS,
@@ -25,6 +26,19 @@ function draw(limits: Partial<RandomFaultLimits> = {}): FaultEpisode[][] {
 function kindOf({ action }: FaultEpisode): string {
   return action.do === 'fault' ? action.fault.fault.kind.replace('linkFailure', 'partition') : action.do;
 }
+
+describe('drawRaceSchedule', () => {
+  test('a third of the seeds draw a log-uniform delay and a restart probability', () => {
+    const limits = { from: 0, until: 10_000, kinds: [], targets: NAMES, names: NAMES };
+    const all = Array.from({ length: 3_000 }, (_, seed) => drawRaceSchedule(limits, new Random(seed)) ?? []).flat();
+    expect(all.length / 3_000).toBeCloseTo(1 / 3, 1);
+    const probabilities = all.map(({ restartProbability }) => restartProbability);
+    expect([Math.min(...probabilities), Math.max(...probabilities)]).toEqual([0.1, 0.7]);
+    const delays = all.map(({ delay }) => (delay.fault as { max: number }).max);
+    expect(delays.filter((ms) => ms < 30 || ms > 2_000)).toEqual([]);
+    expect(delays.filter((ms) => ms < Math.sqrt(30 * 2_000)).length / all.length).toBeCloseTo(0.5, 1);
+  });
+});
 
 describe('drawRandomFaults', () => {
   test('each seed uses its own non-empty subset of the allowed kinds', () => {

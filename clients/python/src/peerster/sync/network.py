@@ -453,6 +453,9 @@ class Network:
         to several seconds and can overlap. A crashed node restarts as with ``restart``. At the end, these faults are
         healed and their nodes run again. Your own faults remain, and nodes that you kill or pause stay that way.
 
+        In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
+        allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.
+
         Without storage, the messages that a node publishes before and after a crash often arrive interleaved. If their
         order matters, create the network with ``storage=True``, or put a version in the payload.
 

@@ -2595,6 +2595,9 @@ class RandomFaults(google.protobuf.message.Message):
     Each schedule uses a random subset of the allowed kinds. The faults last from a millisecond to several seconds and can
     overlap. The schedule depends only on the seed, the nodes, this message and the number of earlier schedules.
 
+    In virtual time with an open event loop, a third of the seeds aim at races instead, if delays and crashes are
+    allowed. These seeds delay every packet, and often restart a node just after its application has sent a reply.
+
     Random faults give way to other calls. They skip nodes that are already down or paused. CrashNodes and PauseNodes
     succeed for a node that a random fault has stopped, and the node then stays down or paused.
     """
