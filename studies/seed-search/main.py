@@ -37,16 +37,13 @@ RAFT_BUGS = ["no-dedup", "early-reply", "hardstate", "stale-read", "vote"]
 PAXOS_BUGS = ["volatile-accepted", "stale-reply", "first-accepted", "volatile-promise"]
 TABLES = [
     [
-        Search("TestKV", "none", max_seeds=500, first_seeds=[1]),
+        Search("TestKV", "none", first_seeds=[1]),
         Search("TestKV", "none", "-one-down", max_seeds=10, first_seeds=[1]),
         *(Search("TestKV", bug) for bug in RAFT_BUGS[:3]),
         Search("TestKV", "stale-read", "-only-partitions"),
         Search("TestKV", "vote", first_seeds=[1]),
     ],
-    [
-        Search("paxos", "none", max_seeds=100, first_seeds=[1]),
-        *(Search("paxos", bug, max_seeds=50, first_seeds=[1]) for bug in PAXOS_BUGS),
-    ],
+    [Search("paxos", bug, first_seeds=[1]) for bug in ["none", *PAXOS_BUGS]],
     [Search("TestQueue", bug, max_seeds=5000, first_seeds=[1]) for bug in RAFT_BUGS],
 ]
 
