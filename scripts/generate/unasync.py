@@ -21,6 +21,7 @@ HEADER = "# Generated from peerster.aio by scripts/generate/unasync.py. DO NOT E
 def without_async(source: str) -> str:
     # These overloads accept coroutine functions, which the synchronous client cannot run.
     source = re.sub(r" *@overload  # asyncio only\n.*?: \.\.\.\n\n", "", source, flags=re.S)
+    source = re.sub(r"^.*  # asyncio only\n", "", source, flags=re.M)
     source = re.sub(r"\b(async|await) +", "", source)
     return HEADER + re.sub(r"\b\w+\b", lambda word: WORDS.get(word.group(), word.group()), source)
 

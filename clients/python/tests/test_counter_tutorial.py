@@ -19,9 +19,11 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).parents[3]
 EXAMPLE = ROOT / "examples/counter"
 PAGE = (ROOT / "docs/getting-started/test-an-application.md").read_text(encoding="utf-8")
-BUGGY, HEALTHY, PARTITION, FIXED, RESTART, MEMBERS, SERVE = re.findall(r"^```python\n(.*?)^```", PAGE, re.M | re.S)
+BUGGY, HEALTHY, PARTITION, FIXED, RESTART, MEMBERS, SERVE, BANK = re.findall(
+    r"^```python\n(.*?)^```", PAGE, re.M | re.S
+)
 TESTS = "\n\n".join([HEALTHY, PARTITION, RESTART])
-SEARCH, VERIFY = map(shlex.split, re.findall(r"^\.venv/bin/pytest (.* --peerster-runs \d+)$", PAGE, re.M))
+SEARCH, VERIFY, BANK_SEARCH = map(shlex.split, re.findall(r"^\.venv/bin/pytest (.* --peerster-runs \d+)$", PAGE, re.M))
 
 
 @pytest.fixture
@@ -69,6 +71,15 @@ def test_the_readme_example_finds_its_bug_and_draws_the_diagram_that_the_readme_
     [drawn] = [line.removeprefix("diagram: ") for line in result.outlines if line.startswith("diagram: ")]
     shown = ROOT / "docs/media/lamport.svg"
     assert Path(drawn).read_bytes() == shown.read_bytes(), f"check the README's text, and copy {drawn} to {shown}"
+
+
+def test_the_asyncio_example_finds_its_bug_and_passes_after_the_fix(project: pytest.Pytester) -> None:
+    project.makepyfile(test_bank=BANK)
+    result = project.runpytest_inprocess(*BANK_SEARCH)
+    result.stdout.fnmatch_lines(["*assert b'balance *' == b'balance 1'"])
+    [command] = [line for line in result.outlines if line.startswith("pytest test_bank.py::")]
+    project.makepyfile(test_bank=BANK.replace("len(deposits)", "len(set(deposits))"))
+    project.runpytest_inprocess(*shlex.split(command)[1:]).assert_outcomes(passed=1)
 
 
 def test_a_healthy_network_hides_the_bug(project: pytest.Pytester) -> None:

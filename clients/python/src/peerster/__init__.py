@@ -13,6 +13,7 @@ Example:
 """
 
 from peerster import faults
+from peerster._asyncio_loop import asyncio_application
 from peerster._creation import ExternalProgram, ProgramLimits
 from peerster._queries import DownloadQuery, PrivateMessageQuery, RumorQuery
 from peerster.enums import (
@@ -116,6 +117,7 @@ __all__ = [
     "SyncMode",
     "Timer",
     "Watch",
+    "asyncio_application",
     "check_delivery",
     "faults",
     "grade",

@@ -4,11 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Awaitable, Callable
+import types
+import warnings
+from collections.abc import Awaitable, Callable, Generator
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 Request = TypeVar("Request")
 Reply = TypeVar("Reply")
+
+_SLOW_HANDLER_SECONDS = 5.0
+"""Real time after which a handler that waits for something other than its scheduler is probably stuck."""
+_CANCELLATION_ITERATIONS = 10
+"""Iterations of the asyncio loop that a canceled task gets to end before it counts as left over."""
 
 
 class Fiber(Generic[Request, Reply]):
@@ -17,10 +25,17 @@ class Fiber(Generic[Request, Reply]):
     def __init__(self, function: Callable[[], Awaitable[None]]) -> None:
         self._requests: asyncio.Queue[tuple[Request, asyncio.Future[Any]] | None] = asyncio.Queue()
         self._reply: asyncio.Future[Any] | None = None
+        self._error: Warning | None = None
         self._has_ended = self._is_aborted = False
         self._thread_id = threading.get_ident()
-        self._task = asyncio.ensure_future(function())
+        self._description, self._is_virtual = "a handler", False
+        self._children: set[asyncio.Task[Any]] = set()
+        self._task = asyncio.ensure_future(self._main(function))
         self._task.add_done_callback(self._end)
+
+    def enable_warnings(self, description: str, *, is_virtual: bool) -> None:
+        """Names the function in warnings. Leftover tasks cause a warning only in virtual time."""
+        self._description, self._is_virtual = description, is_virtual
 
     def can_ask(self) -> bool:
         return self._is_aborted or not self._has_ended
@@ -41,8 +56,18 @@ class Fiber(Generic[Request, Reply]):
         """Runs the function until its next request. Returns None at its end, or raises its exception."""
         if self._reply is not None and not self._reply.done():
             self._reply.set_result(reply)
-        if (item := await self._requests.get()) is None:
-            return self._task.result()
+        problem = f"has waited {_SLOW_HANDLER_SECONDS:g} s of real time, during which no other handler can run"
+        timer = asyncio.get_running_loop().call_later(_SLOW_HANDLER_SECONDS, self._warn_if_waiting, problem)
+        try:
+            item = await self._requests.get()
+        finally:
+            timer.cancel()
+        if item is None:
+            if self._error is not None:
+                raise self._error
+            self._task.result()
+            await self._check_children()
+            return None
         request, self._reply = item
         return request
 
@@ -56,6 +81,61 @@ class Fiber(Generic[Request, Reply]):
             item[1].cancel()
         await asyncio.gather(self._task, return_exceptions=True)
 
+    async def _main(self, function: Callable[[], Awaitable[None]]) -> None:
+        await (self._record_children(function().__await__()) if self._is_virtual else function())
+
+    @types.coroutine
+    def _record_children(self, steps: Generator[Any, None, None]) -> Generator[Any, None, None]:
+        """Awaits ``steps`` and records the tasks that they create. The test can create other tasks between two steps."""
+        error: BaseException | None = None
+        loop = asyncio.get_running_loop()
+        while True:
+            factory = loop.get_task_factory()
+            loop.set_task_factory(partial(self._create_child, factory))
+            try:
+                future = steps.send(None) if error is None else steps.throw(error)
+            except StopIteration:
+                return
+            finally:
+                loop.set_task_factory(factory)
+            try:
+                error = None
+                yield future
+            except BaseException as thrown:
+                error = thrown
+
+    def _create_child(self, factory: Any, loop: Any, coroutine: Any, /, **options: Any) -> Any:
+        task = factory(loop, coroutine, **options) if factory else asyncio.Task(coroutine, loop=loop, **options)
+        self._children.add(task)
+        return task
+
+    async def _check_children(self) -> None:
+        for _ in range(_CANCELLATION_ITERATIONS):
+            if not (names := [name for task in self._children if (name := _running_function(task))]):
+                return
+            await asyncio.sleep(0)
+        self._warn(f"left the task {min(names)} running, but asyncio tasks do not follow virtual time")
+
+    def _warn_if_waiting(self, problem: str) -> None:
+        try:
+            if self._requests.empty() and not self._task.done():
+                self._warn(problem)
+        except RuntimeWarning as error:  # A filter has turned the warning into an error, which must end the run.
+            self._error = error
+            self._requests.put_nowait(None)
+
+    def _warn(self, problem: str) -> None:
+        advice = "To run an ordinary asyncio program, use peerster.asyncio_application with peerster.EventLoop."
+        warnings.warn(f"{self._description} {problem}. {advice}", RuntimeWarning, stacklevel=1)
+
     def _end(self, _task: object) -> None:
         self._has_ended = True
         self._requests.put_nowait(None)
+
+
+def _running_function(task: asyncio.Task[Any]) -> str | None:
+    """Returns the name of a task's function, or None if the task has ended or belongs to a gRPC stream."""
+    frame = getattr(task.get_coro(), "cr_frame", None)
+    if frame is None or frame.f_globals.get("__name__", "grpc.").startswith("grpc."):
+        return None
+    return str(frame.f_code.co_name)

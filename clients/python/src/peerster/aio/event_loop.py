@@ -103,6 +103,8 @@ class Application:
         self._remaining: list[_Subscription] = []  # The handlers that have yet to receive the current event.
         # The responses to earlier best-effort sends, by destination and kind of payload.
         self._accepted_sends: dict[tuple[str, str | None], node_pb2.SendMessageResponse] = {}
+        # Releases the instance's resources, and returns an exception that the instance has not reported yet.
+        self._on_stop: Callable[[], BaseException | None] | None = None
 
     def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
@@ -170,6 +172,7 @@ class _Invocation:
         self.task_id, self.description, self._loop = task_id, description, loop
         self._call_count = 0  # The calls in progress, which a later send must not overtake.
         self.fiber: Fiber[pb.HandlerCall, pb.CallResult] = Fiber(partial(self._main, run))
+        self.fiber.enable_warnings(description, is_virtual=loop._virtual_start is not None)  # asyncio only
 
     async def _main(self, run: Callable[[], object]) -> None:
         current_handler.set(self)
@@ -318,6 +321,7 @@ class EventLoop:
             await self._source.close()
         for task_id in list(self._suspended):
             await self._abort(task_id)
+        self._release(*self._apps.values())
 
     @overload  # asyncio only
     async def start(
@@ -517,6 +521,18 @@ class EventLoop:
             for timer in list(self._timers.values()):
                 if timer._request.task_id == task_id:
                     timer.cancel()
+            self._release(app)
+
+    def _release(self, *apps: Application) -> None:
+        failures = []
+        for app in apps:
+            on_stop, app._on_stop = app._on_stop, None
+            if on_stop and (error := on_stop()):
+                failures.append((app.name, error))
+        if failures:
+            name, error = failures[0]
+            where = f"the application of {name} ended with an unhandled exception{self._seed_note}"
+            raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
     async def _abort(self, task_id: int) -> None:
         if invocation := self._suspended.pop(task_id, None):

@@ -104,6 +104,8 @@ class Application:
         self._remaining: list[_Subscription] = []  # The handlers that have yet to receive the current event.
         # The responses to earlier best-effort sends, by destination and kind of payload.
         self._accepted_sends: dict[tuple[str, str | None], node_pb2.SendMessageResponse] = {}
+        # Releases the instance's resources, and returns an exception that the instance has not reported yet.
+        self._on_stop: Callable[[], BaseException | None] | None = None
 
     def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
@@ -319,6 +321,7 @@ class EventLoop:
             self._source.close()
         for task_id in list(self._suspended):
             self._abort(task_id)
+        self._release(*self._apps.values())
 
     def start(self, factory: Callable[[Application], Result[Instance]], *nodes: Nodes) -> Mapping[str, Instance]:
         """Starts an application on each selected node that is up, and again whenever one of the nodes restarts.
@@ -510,6 +513,18 @@ class EventLoop:
             for timer in list(self._timers.values()):
                 if timer._request.task_id == task_id:
                     timer.cancel()
+            self._release(app)
+
+    def _release(self, *apps: Application) -> None:
+        failures = []
+        for app in apps:
+            on_stop, app._on_stop = app._on_stop, None
+            if on_stop and (error := on_stop()):
+                failures.append((app.name, error))
+        if failures:
+            name, error = failures[0]
+            where = f"the application of {name} ended with an unhandled exception{self._seed_note}"
+            raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
     def _abort(self, task_id: int) -> None:
         if invocation := self._suspended.pop(task_id, None):

@@ -1,0 +1,334 @@
+"""An asyncio event loop on top of one ``Application``, so that ordinary asyncio programs run in network time.
+
+The loop has no selector and never waits. Each timer or datagram is a handler of the application, which runs the
+callbacks that are ready and then returns. A datagram is a best-effort message with the prefix ``SOURCE>DESTINATION ``,
+which contains the two ports.
+
+All applications share one thread, and asyncio stores the running loop and task per thread. Invariant: this state is
+installed only while the loop's own code runs, and not while a call to the node suspends the application.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import errno
+import inspect
+import itertools
+import re
+import socket
+import sys
+import threading
+import weakref
+from collections import deque
+from collections.abc import Callable, Coroutine
+from contextvars import copy_context
+from functools import partial, wraps
+from typing import Any, NoReturn, TypeVar
+
+from greenlet import GreenletExit
+
+from peerster._log_capture import log_sink
+from peerster.models import Message
+from peerster.sync._channel import current_flush, current_handler
+from peerster.sync._event_sources import SECOND_NS
+from peerster.sync.event_loop import Application, Timer
+
+Result = TypeVar("Result")
+
+_MAX_ITERATIONS = 100
+"""Loop iterations per handler. A busy program continues in a new handler, so that the server detects a livelock."""
+_MIN_DELAY_SECONDS = 1e-6
+"""Makes every positive delay advance the clock despite rounding."""
+_MAX_DELAY_SECONDS = 1e9
+"""Replaces longer delays, such as infinity. No run lasts these 31 years."""
+_EPHEMERAL_PORTS = range(49_152, 65_536)  # RFC 6335, section 6.
+_HEADER = re.compile(rb"(\d+)>(\d+) ")
+
+
+def asyncio_application(
+    main: Callable[[Application], Coroutine[Any, Any, Result]],
+) -> Callable[[Application], asyncio.Task[Result]]:
+    """Turns a coroutine function into an application with its own asyncio loop. This function is experimental.
+
+    Tasks, ``sleep``, timeouts, queues and locks use network time, but ``time.time`` stays real.
+    ``create_datagram_endpoint`` sends best-effort messages, with node names as hosts. TCP, threads and subprocesses
+    raise ``NotImplementedError``. An exception that no task handles causes HANDLER_FAILED.
+
+    Args:
+        main: A coroutine function that takes an ``Application``. It runs whenever the node starts. Its tasks and
+            endpoints remain until the node stops or the ``EventLoop`` closes, even if ``main`` returns earlier.
+
+    Returns:
+        A factory for the synchronous ``EventLoop.start``. Each instance is the task that runs ``main``.
+
+    Example:
+        async def main(app):
+            await asyncio.sleep(3600)
+
+        with peerster.EventLoop(network) as loop:
+            tasks = loop.start(peerster.asyncio_application(main))
+            loop.run_until(lambda: tasks["n1"].done(), timeout=None)
+    """
+
+    @wraps(main)
+    def start(app: Application) -> asyncio.Task[Result]:
+        if not isinstance(app, Application):
+            raise TypeError("asyncio_application cannot run on peerster.aio.EventLoop: use peerster.EventLoop")
+        return _Loop(app).start(main(app))
+
+    return start
+
+
+class _Future(asyncio.Future[Any]):
+    """Hashes by creation order instead of by address, so that the sets in ``wait`` and ``TaskGroup`` are reproducible."""
+
+    def __init__(self, *args: Any, loop: _Loop, **options: Any) -> None:
+        self._number = next(loop.future_numbers)
+        super().__init__(*args, loop=loop, **options)
+
+    def __hash__(self) -> int:
+        return self._number
+
+
+class _Task(_Future, asyncio.Task[Any]):
+    pass
+
+
+def _unsupported(feature: str, advice: str) -> Any:
+    def fail(*args: object, **options: object) -> NoReturn:
+        raise NotImplementedError(f"asyncio_application does not support {feature}: {advice}")
+
+    return fail
+
+
+class _Loop(asyncio.BaseEventLoop):
+    """The loop of one instance. For the calls of its tasks to Peerster, it also acts as the ``current_handler``."""
+
+    create_connection = create_server = _unsupported("TCP", "use create_datagram_endpoint")
+    sock_connect = sock_accept = sock_recvfrom = sock_sendto = _unsupported("sockets", "use create_datagram_endpoint")
+    create_unix_connection = create_unix_server = sock_recv = sock_sendall = add_reader = add_writer = sock_connect
+    run_in_executor = _unsupported("threads", "call the function directly")
+    subprocess_exec = subprocess_shell = _unsupported("subprocesses", "replace the subprocess with a fake")
+    add_signal_handler = stop = _unsupported("signals or stopping the loop", "kill the node instead")
+
+    def __init__(self, app: Application) -> None:
+        self._is_active = self._is_dead = False
+        super().__init__()
+        self.app, self.future_numbers = app, itertools.count()
+        self.endpoints: dict[int, _Transport] = {}
+        self._ready: deque[Any] = deque()
+        self._timers: dict[int, Timer] = {}  # By the ID of the handle, because different handles can be equal.
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._ended_tasks: list[asyncio.Task[Any]] = []
+        self._failed_tasks: list[asyncio.Task[Any]] = []  # The program can still await these tasks.
+        self._errors: list[BaseException] = []
+        self._thread = threading.current_thread()
+        self._thread_state: Any = self, (None, lambda generator: self._is_dead or self.create_task(generator.aclose()))
+        self._wakeup: Timer | None = None
+        self.set_task_factory(lambda _, coroutine, /, **options: _Task(coroutine, loop=self, **options))
+        app.on_message(self.receive_datagram)
+        app._on_stop = self._shut_down
+
+    def start(self, main: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
+        task = self.create_task(main)
+        task.add_done_callback(lambda _: task.cancelled() or task.result())
+        self.run_tasks()
+        return task
+
+    def time(self) -> float:
+        return self.app._loop._clock() / SECOND_NS
+
+    def is_running(self) -> bool:
+        return self._is_active
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return _Future(loop=self)
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        task = super().create_task(coro, **options)
+        self._tasks.add(task)
+        task.add_done_callback(self._ended_tasks.append)
+        return task
+
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
+        if threading.current_thread() is not self._thread:
+            self._errors.append(NotImplementedError("asyncio_application does not support threads: use a task"))
+            raise self._errors[-1]
+        if getattr(callback, "__qualname__", "") == "gather.<locals>._done_callback" and args[0]._exception:
+            # The exception of a task moves to the future of gather, which the loop has no other way to observe.
+            self._ended_tasks.append(inspect.getclosurevars(callback).nonlocals["outer"] or args[0])
+        self._ready.append(handle := asyncio.Handle(callback, args, self, context))
+        self._wake()
+        return handle
+
+    call_soon_threadsafe = call_soon  # type: ignore[assignment]
+
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
+        handle = asyncio.TimerHandle(when, callback, args, self, context)
+        if not self._is_dead:
+            delay = min(max(when - self.time(), _MIN_DELAY_SECONDS), _MAX_DELAY_SECONDS) if when > self.time() else 0
+            self._timers[id(handle)] = self.app.call_later(delay, partial(self.run_tasks, handle))
+        return handle
+
+    def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
+        if timer := self._timers.pop(id(handle), None):
+            timer.cancel()
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        error = context.get("exception") or RuntimeError(context["message"])
+        if not self._is_dead:
+            self._errors.append(error)
+        elif isinstance(error, Exception) and "future" in context and not isinstance(context["future"], asyncio.Task):
+            super().default_exception_handler(context)  # The garbage collector found it too late to fail the test.
+
+    async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
+        return [(socket.AF_INET, socket.SOCK_DGRAM, socket.IPPROTO_UDP, "", (host, port))]
+
+    async def create_datagram_endpoint(  # type: ignore[override]
+        self, protocol_factory: Any, local_addr: Any = None, remote_addr: Any = None, **options: Any
+    ) -> Any:
+        if options.get("sock") or options.get("allow_broadcast"):
+            _unsupported("sock or allow_broadcast", "use (node name, port) addresses")()
+        port = int(local_addr[1] or 0) if local_addr else 0
+        if port in self.endpoints:
+            raise OSError(errno.EADDRINUSE, f"port {port} of {self.app.name} is already in use")
+        while not port or port in self.endpoints:
+            port = self.app.random.choice(_EPHEMERAL_PORTS)
+        transport = self.endpoints[port] = _Transport(self, protocol_factory(), port, remote_addr)
+        transport.protocol.connection_made(transport)
+        return transport, transport.protocol
+
+    def receive_datagram(self, message: Message) -> None:
+        payload = message.data or message.text.encode()
+        if message.best_effort and (header := _HEADER.match(payload)) and (end := self.endpoints.get(int(header[2]))):
+            datagram = payload[header.end() :], (message.origin, int(header[1]))
+            self.run_tasks(asyncio.Handle(end.receive, datagram, self, end.context))
+
+    def run_tasks(self, handle: asyncio.Handle | None = None) -> None:
+        """Runs ``handle`` and the callbacks that are ready. Raises the first exception that the program did not handle."""
+        if handle:
+            self._timers.pop(id(handle), None)
+            self._ready.append(handle)
+        if self._wakeup:
+            self._wakeup.cancel()
+            self._wakeup = None
+        self._run_ready()
+        self._wake()
+        self._tasks.difference_update(self._ended_tasks)
+        failed = [weakref.ref(task) for task in self._ended_tasks if task._log_traceback]
+        self._ended_tasks.clear()  # A failed task that the program has dropped now calls the exception handler.
+        self._failed_tasks = [task for task in self._failed_tasks if task._log_traceback]
+        self._failed_tasks += [task for reference in failed if (task := reference())]
+        if self._errors:
+            error, self._errors = self._errors[0], []
+            raise error
+
+    def _wake(self) -> None:
+        if self._ready and not (self._is_active or self._is_dead or self._wakeup):
+            self._wakeup = self.app.call_later(0, self.run_tasks)
+
+    def _run_ready(self) -> None:
+        self._handler: Any = current_handler.get()
+        variables: Any = (current_handler, self), (current_flush, current_flush.get()), (log_sink, log_sink.get())
+        self._is_active, was_dead = True, self._is_dead
+        self._swap_thread_state()
+        try:
+            for _ in range(_MAX_ITERATIONS):
+                for _ in range(len(self._ready)):
+                    if not (handle := self._ready.popleft()).cancelled():
+                        for variable, value in variables:  # A task's context was copied from an earlier handler.
+                            handle._context.run(variable.set, value)
+                        handle._run()
+                    if self._is_dead != was_dead:
+                        return
+                if not self._ready:
+                    return
+        finally:
+            self._is_active = False
+            self._swap_thread_state()
+
+    def _swap_thread_state(self) -> None:
+        (loop, hooks), self._thread_state = self._thread_state, (asyncio._get_running_loop(), sys.get_asyncgen_hooks())
+        asyncio._set_running_loop(loop)
+        sys.set_asyncgen_hooks(*hooks)
+
+    def call(self, *request: Any) -> Any:
+        return self._suspend(lambda: self._handler.call(*request))
+
+    def tunnel(self, *request: Any) -> Any:
+        if call := self._suspend(lambda: self._handler.tunnel(*request)):
+            call._perform = partial(self._suspend, call._perform)
+        return call
+
+    def _suspend(self, call: Callable[[], Any]) -> Any:
+        """Makes a call to Peerster, during which other applications can run and this application can be killed."""
+        if self._is_dead:
+            raise asyncio.CancelledError
+        if task := asyncio.current_task(self):
+            asyncio._leave_task(self, task)
+        self._swap_thread_state()
+        try:
+            return call()
+        except GreenletExit:
+            self._is_dead = True
+            raise asyncio.CancelledError from None
+        finally:
+            self._swap_thread_state()
+            if task:
+                asyncio._enter_task(self, task)
+
+    def _shut_down(self) -> BaseException | None:
+        """Cancels all tasks, so that the garbage collector does not run their cleanup code at an arbitrary time.
+
+        Returns:
+            An exception from before the shutdown that the program has not handled, or None.
+        """
+        self._is_dead = True
+        errors = [task.exception() for task in self._failed_tasks if task._log_traceback]
+        if not self.app._loop._is_closed:  # A crash can come between a routine timeout and the code that handles it.
+            errors = [error for error in errors if not isinstance(error, asyncio.TimeoutError)]
+        for _ in range(_MAX_ITERATIONS):
+            if not (tasks := sorted((task for task in self._tasks if not task.done()), key=hash)):
+                break
+            for task in tasks:
+                task.cancel()
+            self._run_ready()
+        else:  # Leak the tasks that ignore cancellation, because finalizing them could loop forever, even at exit.
+            ctypes.pythonapi.Py_IncRef(ctypes.py_object(self._tasks))
+        self.close()
+        return next(iter([*self._errors, *errors]), None)
+
+
+class _Transport(asyncio.DatagramTransport):
+    def __init__(self, loop: _Loop, protocol: asyncio.DatagramProtocol, port: int, peer: Any) -> None:
+        self._loop, self.protocol, self._port, self.context = loop, protocol, port, copy_context()
+        self._peer = peer and self._resolve(peer)
+        super().__init__({"sockname": (loop.app.name, port), "peername": self._peer})
+
+    def _resolve(self, address: Any) -> tuple[str, int]:
+        return self._loop.app.name if address[0] in ("localhost", "127.0.0.1", "::1") else address[0], int(address[1])
+
+    def sendto(self, data: Any, addr: Any = None) -> None:
+        address = self._resolve(addr) if addr else self._peer
+        if not address or self._peer not in (None, address):
+            raise ValueError(f"invalid address {addr!r}: must be {self._peer or '(node name, port)'}")
+        payload = b"%d>%d %b" % (self._port, address[1], data)
+        is_text = payload.isascii() and payload.decode().isprintable()  # Text is readable in a failure report.
+        if not self.is_closing():
+            send = partial(self._loop.app.node.send, destination=address[0], best_effort=True)
+            self._loop.call_soon(send, payload.decode() if is_text else payload)
+
+    def receive(self, data: bytes, sender: tuple[str, int]) -> None:
+        if self._peer in (None, sender) and not self.is_closing():
+            self.protocol.datagram_received(data, sender)
+
+    def is_closing(self) -> bool:
+        return self._loop.endpoints.get(self._port) is not self
+
+    def close(self) -> None:
+        if not self.is_closing():
+            del self._loop.endpoints[self._port]
+            self._loop.call_soon(self.protocol.connection_lost, None)
+
+    abort = close
