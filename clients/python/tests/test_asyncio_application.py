@@ -281,3 +281,33 @@ def test_the_aio_loop_warns_about_a_stuck_handler(network: Network, monkeypatch:
     monkeypatch.setattr("peerster.aio._fiber._SLOW_HANDLER_SECONDS", 0.01)
     with pytest.raises(PeersterError, match=r"RuntimeWarning: .* of n1 has waited .*asyncio_application"):
         start_on_aio_loop(network, lambda app: asyncio.Event().wait())
+
+
+@pytest.mark.parametrize("wait", [asyncio.wait, lambda tasks: asyncio.gather(*tasks, return_exceptions=True)])
+def test_a_stop_ignores_a_failed_task_that_the_program_is_waiting_for(network: Network, wait: Any) -> None:
+    async def main(app: Application) -> None:
+        await wait([asyncio.create_task(fail()), asyncio.create_task(asyncio.sleep(9))])
+
+    with EventLoop(network) as loop:
+        loop.start(asyncio_application(main))
+        loop.run_for(2)
+        network.kill("n1")
+        loop.run_for(1)
+
+
+def test_canceling_a_gather_is_not_a_failure(network: Network) -> None:
+    async def main(app: Application) -> None:
+        asyncio.gather(asyncio.sleep(9), asyncio.sleep(9)).cancel()
+        await asyncio.sleep(1)
+
+    assert run(network, main) == [None, None]
+
+
+def test_a_cancellation_that_escapes_from_main_fails_the_test(network: Network) -> None:
+    async def main(app: Application) -> None:
+        task = asyncio.create_task(asyncio.sleep(9))
+        task.cancel()
+        await task
+
+    with pytest.raises(PeersterError, match="main did not handle the cancellation"):
+        run(network, main)

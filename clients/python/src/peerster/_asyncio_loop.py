@@ -43,6 +43,8 @@ _MIN_DELAY_SECONDS = 1e-6
 _MAX_DELAY_SECONDS = 1e9
 """Replaces longer delays, such as infinity. No run lasts these 31 years."""
 _EPHEMERAL_PORTS = range(49_152, 65_536)  # RFC 6335, section 6.
+_WAITER_VARIABLES = {"gather.<locals>._done_callback": "outer", "_wait.<locals>._on_completion": "waiter"}
+"""The callbacks that ``gather`` and ``wait`` add to a task, and the closure variables that hold their futures."""
 _HEADER = re.compile(rb"(\d+)>(\d+) ")
 
 
@@ -68,7 +70,7 @@ def asyncio_application(
 
         with peerster.EventLoop(network) as loop:
             tasks = loop.start(peerster.asyncio_application(main))
-            loop.run_until(lambda: tasks["n1"].done(), timeout=None)
+            loop.run_until(lambda: "n1" in tasks and tasks["n1"].done(), timeout=None)
     """
 
     @wraps(main)
@@ -92,7 +94,20 @@ class _Future(asyncio.Future[Any]):
 
 
 class _Task(_Future, asyncio.Task[Any]):
-    pass
+    is_cancel_requested = False
+
+    def cancel(self, msg: Any = None) -> bool:
+        self.is_cancel_requested = True
+        return super().cancel(msg)
+
+
+def _check_main(task: Any) -> None:
+    """Raises the exception of the task that ran ``main``, unless that task was canceled on purpose."""
+    try:
+        task.result()
+    except asyncio.CancelledError as error:
+        if not task.is_cancel_requested:
+            raise RuntimeError("main did not handle the cancellation of a task that it awaited") from error
 
 
 def _unsupported(feature: str, advice: str) -> Any:
@@ -122,6 +137,7 @@ class _Loop(asyncio.BaseEventLoop):
         self._tasks: set[asyncio.Task[Any]] = set()
         self._ended_tasks: list[asyncio.Task[Any]] = []
         self._failed_tasks: list[asyncio.Task[Any]] = []  # The program can still await these tasks.
+        self._waiters: weakref.WeakKeyDictionary[Any, weakref.ref[Any]] = weakref.WeakKeyDictionary()
         self._errors: list[BaseException] = []
         self._thread = threading.current_thread()
         self._thread_state: Any = self, (None, lambda generator: self._is_dead or self.create_task(generator.aclose()))
@@ -132,7 +148,7 @@ class _Loop(asyncio.BaseEventLoop):
 
     def start(self, main: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
         task = self.create_task(main)
-        task.add_done_callback(lambda _: task.cancelled() or task.result())
+        task.add_done_callback(_check_main)
         self.run_tasks()
         return task
 
@@ -155,14 +171,23 @@ class _Loop(asyncio.BaseEventLoop):
         if threading.current_thread() is not self._thread:
             self._errors.append(NotImplementedError("asyncio_application does not support threads: use a task"))
             raise self._errors[-1]
-        if getattr(callback, "__qualname__", "") == "gather.<locals>._done_callback" and args[0]._exception:
-            # The exception of a task moves to the future of gather, which the loop has no other way to observe.
-            self._ended_tasks.append(inspect.getclosurevars(callback).nonlocals["outer"] or args[0])
+        self._observe_waiter(callback, args)
         self._ready.append(handle := asyncio.Handle(callback, args, self, context))
         self._wake()
         return handle
 
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
+
+    def _observe_waiter(self, callback: Any, args: tuple[Any, ...]) -> None:
+        """Records which call of ``gather`` or ``wait`` receives a failed task. asyncio offers no other way to find out."""
+        variable = _WAITER_VARIABLES.get(getattr(callback, "__qualname__", ""))
+        if variable and args[0]._exception and (waiter := inspect.getclosurevars(callback).nonlocals[variable]):
+            self._waiters[args[0]] = weakref.ref(waiter)
+            self._ended_tasks.append(waiter)  # The exception may move to this future.
+
+    def _is_awaited(self, task: asyncio.Task[Any]) -> bool:
+        waiter = self._waiters[task]() if task in self._waiters else None
+        return waiter is not None and not waiter.done()
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
         handle = asyncio.TimerHandle(when, callback, args, self, context)
@@ -177,6 +202,8 @@ class _Loop(asyncio.BaseEventLoop):
 
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         error = context.get("exception") or RuntimeError(context["message"])
+        if isinstance(error, asyncio.CancelledError):  # A canceled gather reports its cancellation as an exception.
+            return
         if not self._is_dead:
             self._errors.append(error)
         elif isinstance(error, Exception) and "future" in context and not isinstance(context["future"], asyncio.Task):
@@ -285,7 +312,8 @@ class _Loop(asyncio.BaseEventLoop):
             An exception from before the shutdown that the program has not handled, or None.
         """
         self._is_dead = True
-        errors = [task.exception() for task in self._failed_tasks if task._log_traceback]
+        errors = [task.exception() for task in self._failed_tasks if task._log_traceback and not self._is_awaited(task)]
+        errors = [error for error in errors if not isinstance(error, asyncio.CancelledError)]
         if not self.app._loop._is_closed:  # A crash can come between a routine timeout and the code that handles it.
             errors = [error for error in errors if not isinstance(error, asyncio.TimeoutError)]
         for _ in range(_MAX_ITERATIONS):
@@ -322,6 +350,12 @@ class _Transport(asyncio.DatagramTransport):
     def receive(self, data: bytes, sender: tuple[str, int]) -> None:
         if self._peer in (None, sender) and not self.is_closing():
             self.protocol.datagram_received(data, sender)
+
+    def get_protocol(self) -> asyncio.BaseProtocol:
+        return self.protocol
+
+    def get_write_buffer_size(self) -> int:
+        return 0
 
     def is_closing(self) -> bool:
         return self._loop.endpoints.get(self._port) is not self

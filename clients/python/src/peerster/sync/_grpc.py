@@ -83,7 +83,10 @@ def resolve(result: Out) -> Out:
     """Returns the result of a function that the user supplied. Rejects a coroutine, which would never run."""
     if inspect.iscoroutine(result):
         result.close()
-        raise TypeError(f"{result.__qualname__} is a coroutine function: use peerster.aio.EventLoop to run it")
+        raise TypeError(
+            f"{result.__qualname__} is a coroutine function: use peerster.aio.EventLoop for asynchronous handlers, or "
+            "wrap a program with tasks in peerster.asyncio_application and use queue.put_nowait as its handler"
+        )
     return result
 
 
