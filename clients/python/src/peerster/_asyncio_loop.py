@@ -6,6 +6,9 @@ which contains the two ports.
 
 All applications share one thread, and asyncio stores the running loop and task per thread. Invariant: this state is
 installed only while the loop's own code runs, and not while a call to the node suspends the application.
+
+The module uses private parts of asyncio, such as ``Handle._run``, ``_enter_task`` and the closures in
+``_WAITER_VARIABLES``. Run its tests on each new version of Python.
 """
 
 from __future__ import annotations
@@ -38,6 +41,7 @@ Result = TypeVar("Result")
 
 _MAX_ITERATIONS = 100
 """Loop iterations per handler. A busy program continues in a new handler, so that the server detects a livelock."""
+_MAX_CANCELLATION_ROUNDS = 100
 _MIN_DELAY_SECONDS = 1e-6
 """Makes every positive delay advance the clock despite rounding."""
 _MAX_DELAY_SECONDS = 1e9
@@ -140,6 +144,7 @@ class _Loop(asyncio.BaseEventLoop):
         self._waiters: weakref.WeakKeyDictionary[Any, weakref.ref[Any]] = weakref.WeakKeyDictionary()
         self._errors: list[BaseException] = []
         self._thread = threading.current_thread()
+        # The running loop and the hooks for asynchronous generators that `_swap_thread_state` installs next.
         self._thread_state: Any = self, (None, lambda generator: self._is_dead or self.create_task(generator.aclose()))
         self._wakeup: Timer | None = None
         self.set_task_factory(lambda _, coroutine, /, **options: _Task(coroutine, loop=self, **options))
@@ -181,7 +186,7 @@ class _Loop(asyncio.BaseEventLoop):
     def _observe_waiter(self, callback: Any, args: tuple[Any, ...]) -> None:
         """Records which call of ``gather`` or ``wait`` receives a failed task. asyncio offers no other way to find out."""
         variable = _WAITER_VARIABLES.get(getattr(callback, "__qualname__", ""))
-        if variable and args[0]._exception and (waiter := inspect.getclosurevars(callback).nonlocals[variable]):
+        if variable and args[0]._exception and (waiter := inspect.getclosurevars(callback).nonlocals.get(variable)):
             self._waiters[args[0]] = weakref.ref(waiter)
             self._ended_tasks.append(waiter)  # The exception may move to this future.
 
@@ -315,8 +320,11 @@ class _Loop(asyncio.BaseEventLoop):
         errors = [task.exception() for task in self._failed_tasks if task._log_traceback and not self._is_awaited(task)]
         errors = [error for error in errors if not isinstance(error, asyncio.CancelledError)]
         if not self.app._loop._is_closed:  # A crash can come between a routine timeout and the code that handles it.
-            errors = [error for error in errors if not isinstance(error, asyncio.TimeoutError)]
-        for _ in range(_MAX_ITERATIONS):
+            for error in [error for error in errors if isinstance(error, asyncio.TimeoutError)]:
+                errors.remove(error)
+                message = f"{self.app.name} stopped before it had handled the timeout of a task"
+                super().default_exception_handler({"message": message, "exception": error})
+        for _ in range(_MAX_CANCELLATION_ROUNDS):
             if not (tasks := sorted((task for task in self._tasks if not task.done()), key=hash)):
                 break
             for task in tasks:
