@@ -84,7 +84,7 @@ func TestDiagramEndsWithErrorOfEventLoop(t *testing.T) {
 	_ = loop.RunUntil(ctx, time.Second, func(context.Context) (bool, error) { return false, errors.New("two leaders") })
 	loop.Close()
 	failed.end()
-	if len(failed.files) != 2 || !strings.Contains(failed.files[1], "two leaders</text>") {
+	if len(failed.files) != 2 || !strings.Contains(failed.files[1], `two leaders</title><rect class="failure"`) {
 		t.Errorf("got files %q, want a diagram with the error", failed.files)
 	}
 }
