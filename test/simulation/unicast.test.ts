@@ -26,7 +26,7 @@ describe.each(MODE_NAMES)(
     test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', {
       tags: ['slow'],
     }, () => {
-      // Of the default seeds, the third produces the fewest packets.
+      // The third default seed produces the fewest packets.
       const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
       expect(digestOf(seed, mode, true), replayHint(seed)).toBe(digestOf(seed, mode, false));
     });

@@ -19,7 +19,7 @@ import type { Engine } from '../engines/engine.js';
 import { NO_NODE, type Recorder } from '../recording/recorder.js';
 import { formatNames } from '../scenario/node-patterns.js';
 
-/** An ID under which the nodes disagree. */
+/** A rumor ID for which the nodes have different messages. */
 export interface IdConflict {
   readonly origin: string;
   readonly id: number;
