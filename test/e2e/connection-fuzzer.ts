@@ -5,7 +5,7 @@
 // so a race in the server may take several runs to reproduce. All byte strings in this file are Latin-1 strings.
 
 import { connect, type Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { isPublic } from '../../src/api/access/method-scopes.js';
@@ -88,6 +88,9 @@ export async function fuzzConnections(target: FuzzTarget, count: number, random:
       for (const connection of queue) await connection.run();
     }),
   );
+  // The last connection may have ended inside OpenSSL's handshake callback. If its TCP socket was reset, destroying its
+  // TLS socket there would free memory that OpenSSL still uses, and crash this process.
+  await setImmediate();
   for (const connection of connections) connection.close();
 }
 
