@@ -25,6 +25,7 @@ import {
   LISTED_ORIGINS,
   type MessageRumor,
   type Status,
+  type StatusScope,
   want,
 } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
@@ -157,26 +158,63 @@ export class SequenceRecovery implements IdRecovery, Timer {
    * confirm that the newly assigned IDs were unused.
    */
   onStatus(status: Status, from: Peer): void {
-    const isTrusted = this.parts.peers.isTrusted(from);
     const { name, now } = this.parts.context;
     this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
-    if (isTrusted && (reportedNextId > 1 || status.scope.kind === 'all'))
-      this.reportsUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
-    if (isTrusted && now <= (this.reportsUntil ?? now) && reportedNextId > Math.max(this.usedEnd, this.nextId)) {
-      this.usedEnd = reportedNextId;
-      this.progress = { nextId: this.nextId, at: now };
+    if (this.parts.peers.isTrusted(from)) {
+      this.recordUsedIds(reportedNextId, status.scope);
+      this.recordReporter(reportedNextId, from);
+      if (this.mayConfirm(reportedNextId, status.scope, this.unconfirmedUntil)) this.confirm();
     }
-    if (isTrusted && reportedNextId > this.nextId && this.wasUsed(this.nextId)) {
-      this.reporter = from;
-      if (!this.isSettled) this.parts.context.timers.armBy(this, now + this.parts.settings.idRecoveryTimeout);
-    }
-    const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
-    if (isTrusted && status.scope.kind === 'all' && isComplete && !this.wasUsed(this.nextId)) this.confirm();
-    if (!this.isSettled && !this.isBehind && status.scope.kind !== 'listed') this.settle();
+
+    if (this.isSettled) return;
+    // The next ID is reportedly in use, so keep waiting for the earlier rumors.
+    if (this.isBehind) return;
+    // A list of selected origins may omit this node even if the peer has its rumors.
+    if (status.scope.kind === 'listed') return;
+    this.settle();
+  }
+
+  /** Raises `usedEnd` to the next ID that a trusted peer has reported for this node. */
+  private recordUsedIds(reportedNextId: number, scope: StatusScope): void {
+    const { now } = this.parts.context;
+    // A partial Status without rumors of this node may not cover its name, so it does not start the reporting period.
+    if (reportedNextId === 1 && scope.kind !== 'all') return;
+    this.reportsUntil ??= now + MAX_TIMEOUT_FACTOR * this.parts.settings.idRecoveryTimeout;
+    // Ignore late reports, because a running node with the same name could otherwise prolong the recovery forever.
+    if (now > this.reportsUntil) return;
+    // A report that reveals no further IDs must not restart the timeout.
+    if (reportedNextId <= Math.max(this.usedEnd, this.nextId)) return;
+    this.usedEnd = reportedNextId;
+    this.progress = { nextId: this.nextId, at: now };
+  }
+
+  /** Remembers a trusted peer that `fire` can ask for this node's earlier rumors. */
+  private recordReporter(reportedNextId: number, from: Peer): void {
+    const { context, settings } = this.parts;
+    // The peer has no rumor that this node is missing.
+    if (reportedNextId <= this.nextId) return;
+    // The node asks only for IDs below `usedEnd`, because later IDs may belong to another node with the same name.
+    if (!this.wasUsed(this.nextId)) return;
+    this.reporter = from;
+    if (!this.isSettled) context.timers.armBy(this, context.now + settings.idRecoveryTimeout);
+  }
+
+  /** Returns whether a trusted peer's Status is sufficient evidence that the newly assigned IDs were unused. */
+  private mayConfirm(reportedNextId: number, scope: StatusScope, unconfirmedUntil: number): boolean {
+    // A partial Status may omit this node even if the peer has its rumors.
+    if (scope.kind !== 'all') return false;
+    // Earlier rumors are still missing, and their arrival may reveal a conflict.
+    if (this.wasUsed(this.nextId)) return false;
+    // The peer has no rumors of this node, so there is no sign of an earlier run.
+    if (reportedNextId === 1) return true;
+    // The peer has rumors under IDs that this node has yet to assign.
+    if (reportedNextId > this.nextId) return false;
+    // The peer may be missing the newest rumors of an earlier run, so the other peers get time to report them.
+    return this.parts.context.now > unconfirmedUntil;
   }
 
   /**
@@ -252,12 +290,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
     this.reissueSoon();
   }
 
-  /**
-   * Makes the newly assigned IDs final, unless an ID conflict is still unresolved.
-   *
-   * This happens immediately if a trusted peer has no rumors from this node. A peer that has some rumors may still be
-   * missing the newest ones, so in that case the node first waits until `unconfirmedUntil`.
-   */
+  /** Makes the newly assigned IDs final, unless an ID conflict is still unresolved. */
   private confirm(): void {
     if (this.conflictingIds !== undefined) return;
     this.unconfirmedFrom = 0;
