@@ -314,30 +314,41 @@ export class History implements Timer {
 
   // Waiting for a missing ID.
 
+  /** Handles a neighbor's history range of one origin. `isFetched` is true if the range is the reply to a fetch. */
   private onAnswer(range: HistoryRange, from: Peer, isFetched: boolean): void {
     const { context, peers } = this.parts;
+    const { origin } = range;
     this.joinOrder?.onAnswer(range);
-    const nextId = this.nextIdOf(range.origin);
-    const earlier = this.waits.get(range.origin);
+    const nextId = this.nextIdOf(origin);
+    const earlier = this.waits.get(origin);
+    // If the neighbor's history has holes, its answer for another ID does not show whether it has the wanted ID (H1).
     if (!describes(range, Math.max(nextId, earlier?.wantedId ?? 0))) return;
     if (this.isTrusted(from)) this.offers.record(range, from);
-    if (range.firstId > nextId) this.node.delivery.onWithdrawn(range.origin, from);
+    // A neighbor that cannot send the next rumor must not remain the origin's supplier.
+    if (range.firstId > nextId) this.node.delivery.onWithdrawn(origin, from);
     // A wait that is over must not absorb the offer for the neighbor's next hole.
-    const isNextHole =
-      range.wantedId === nextId && range.firstId > Math.max(nextId, earlier?.answers.get(from)?.firstId ?? 0);
-    if (isNextHole && earlier?.missingId !== nextId) this.waits.delete(range.origin);
-    const wait = this.waits.get(range.origin) ?? (this.mayOpen(range, from) ? this.open(range.origin) : undefined);
-    if (wait === undefined || this.nextIdOf(wait.origin) !== wait.missingId) return;
+    const isOver = earlier !== undefined && earlier.missingId !== nextId;
+    if (isOver && revealsNextHole(range, nextId, earlier.answers.get(from))) this.waits.delete(origin);
+
+    if (!this.waits.has(origin) && !this.mayOpen(range, from)) return;
+    const wait = this.waits.get(origin) ?? this.open(origin);
+    // A wait that is over absorbs offers until `fire` removes it, so that a catch-up does not keep restarting queries.
+    if (this.nextIdOf(origin) !== wait.missingId) return;
     // An unvalidated sender could otherwise hold the node back, by claiming a start just above each missing ID.
     if (peers.isUnvalidated(from) && !covers(range, wait.missingId))
       return context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
-    if (wait.answers.size >= peers.count)
-      for (const peer of wait.answers.keys()) if (!peers.has(peer)) wait.answers.delete(peer);
-    // An unsolicited offer must not replace the reply to a fetch.
-    const previous = wait.answers.get(from);
-    if (isFetched || previous?.isFetched !== true || wait.fetchingSince === undefined)
-      wait.answers.set(from, { ...range, peer: from, at: context.now, isFetched });
+    this.recordAnswer(wait, range, from, isFetched);
     this.advance(wait);
+  }
+
+  private recordAnswer({ answers, fetchingSince }: Wait, range: HistoryRange, from: Peer, isFetched: boolean): void {
+    const { context, peers } = this.parts;
+    // Discard the answers of former neighbors, so that the map stays bounded while peers come and go.
+    if (answers.size >= peers.count) for (const peer of answers.keys()) if (!peers.has(peer)) answers.delete(peer);
+    // An offer must not replace the reply to a fetch, because `finish` needs that reply in order to skip.
+    const hasFetchReply = fetchingSince !== undefined && answers.get(from)?.isFetched === true;
+    if (hasFetchReply && !isFetched) return;
+    answers.set(from, { ...range, peer: from, at: context.now, isFetched });
   }
 
   /** Returns whether an offer shows that rumors are missing for good, and is credible enough to act on. */
@@ -577,6 +588,12 @@ interface HistoryHost {
 
 function reasonOf({ wantedId, missingId }: Wait): GapReason {
   return wantedId > missingId ? 'declined' : 'unavailable';
+}
+
+/** Returns whether an offer shows a hole at `nextId` that the neighbor's previous answer did not show. */
+function revealsNextHole({ wantedId, firstId }: HistoryRange, nextId: number, previous: Answer | undefined): boolean {
+  const hasHoleAtNextId = wantedId === nextId && firstId > nextId;
+  return hasHoleAtNextId && firstId > (previous?.firstId ?? 0);
 }
 
 function lowestStartOf(sources: readonly HistoryRange[]): number {

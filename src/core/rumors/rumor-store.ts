@@ -34,6 +34,7 @@ import { continuesRun, isValidName } from '../protocol/validation.js';
 import {
   type AppendListener,
   type DurableLog,
+  type LoggedGap,
   MessageLog,
   type RestoredMessages,
   type RestoredOrigin,
@@ -469,20 +470,14 @@ export class RumorStore {
         });
       if (nextHop !== undefined) nextHops.set(name, nextHop);
     }
+    // The log may still contain entries of a removed origin, which must not bring that origin back.
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
     for (const [name, firstId] of firstIds) {
       const from = messages.has(name) ? messages.get(name)?.firstSender : nextHops.get(name);
       if (isLive(name)) this.admit(name, from).continueAt(firstId, undefined);
     }
     for (const [name, restored] of messages) if (isLive(name)) this.restoreMessages(name, restored);
-    for (const { origin: name, firstId, lastId } of gaps) {
-      if (!isLive(name)) continue;
-      const origin = this.admit(name, nextHops.get(name));
-      origin.continueAt(lastId + 1, undefined);
-      if (origin.hasMessages && firstId > origin.firstRetainedId)
-        origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
-      else origin.evictThrough(lastId);
-    }
+    for (const gap of gaps) if (isLive(gap.origin)) this.restoreGap(gap, nextHops.get(gap.origin));
     for (const { name, nextId, nextHop, routes = [], publishedAt } of origins) {
       if (!isLive(name)) continue;
       const origin = this.admit(name, nextHop);
@@ -496,6 +491,15 @@ export class RumorStore {
     const origin = this.admit(name, firstSender);
     origin.restore(lastId, nodeNameOf(name) === this.context.name ? undefined : lastSender);
     this.policy.recordPublication?.(origin, publishedAt);
+  }
+
+  private restoreGap({ origin: name, firstId, lastId }: LoggedGap, from: Peer | undefined): void {
+    const origin = this.admit(name, from);
+    origin.continueAt(lastId + 1, undefined);
+    // The node keeps serving the messages before a gap (H6). If there are none, the history starts after the gap.
+    const hasEarlierMessages = origin.hasMessages && firstId > origin.firstRetainedId;
+    if (hasEarlierMessages) origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
+    else origin.evictThrough(lastId);
   }
 
   private receiveOld(origin: Origin, rumor: Rumor, from: Peer): ReceiveResult {
