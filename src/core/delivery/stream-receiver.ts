@@ -130,35 +130,61 @@ export class StreamReceiver {
     return true;
   }
 
+  /** Returns whether a neighbor may stream an origin's rumors below `end`, and records any change of supplier. */
   private grant(origin: string, end: number, peer: Peer, isOnDisk: boolean): boolean {
     const { context, peers, rumors } = this.parts;
     const { now } = context;
     const nextId = rumors.nextIdOf(origin);
     const current = this.findSupplier(origin);
-    if (current?.peer === peer) current.end = end;
-    if (current?.peer === peer) return true;
-    // A grant also covers the rumors that the neighbor receives later.
-    if (end <= nextId) return (this.suppliers.get(origin)?.peer ?? peer) === peer;
-    const { rates = new Map<Peer, number>(), progressAt = now, longestPause = 0 } = current ?? {};
-    // Any host can claim to have an origin's rumors, so such a claim must not exclude a trusted neighbor.
-    const isPreferred = current !== undefined && peers.isTrusted(peer) && !peers.isTrusted(current.peer);
-    if (current !== undefined && !isPreferred && !this.isStalled(current)) {
-      const rate = (nextId - current.firstId) / (now - current.since);
-      const trialMs = Math.max(
-        MIN_TRIAL_MS,
-        2 * this.probeTimeoutOf(current.peer),
-        MIN_TRIAL_TIMEOUTS * this.probeTimeoutOf(peer),
-      );
-      const isLong = now - current.since >= trialMs && current.end - nextId >= rate * MIN_REMAINING_TRIALS * trialMs;
-      const mayBeFaster = isLong && (rates.get(peer) ?? Number.POSITIVE_INFINITY) >= 2 * rate;
-      if (!mayBeFaster && !(isOnDisk && peer === this.diskReader)) return false;
-      if (isLong) rates.set(current.peer, rate);
+    // The supplier keeps its role until another neighbor replaces it.
+    if (current?.peer === peer) {
+      current.end = end;
+      return true;
     }
-    // The role passes to a neighbor that has replaced a supplier, either for a trial or after a stall.
-    if (isOnDisk && peers.isTrusted(peer) && (!this.hasDiskReader || current !== undefined)) this.diskReader = peer;
+    // The neighbor has nothing new, but a grant also covers the rumors that it receives later. Those rumors could
+    // duplicate the stream of the latest supplier.
+    if (end <= nextId) return (this.suppliers.get(origin)?.peer ?? peer) === peer;
+    const isReplacement = current !== undefined;
+    if (isReplacement && !this.challenge(current, peer, nextId, isOnDisk)) return false;
+
+    // The disk reader's role passes to a neighbor that has replaced a supplier, for example after a stall.
+    const mayBeDiskReader = isOnDisk && peers.isTrusted(peer);
+    if (mayBeDiskReader && (isReplacement || !this.hasDiskReader)) this.diskReader = peer;
     // A new supplier inherits a stall, so that neighbors that send nothing cannot exclude the others by taking turns.
+    const { rates = new Map<Peer, number>(), progressAt = now, longestPause = 0 } = current ?? {};
     const supplier = { peer, end, since: now, firstId: nextId, nextId, progressAt, longestPause, rates };
     setBounded(this.suppliers, origin, supplier, MAX_SUPPLIED_ORIGINS);
+    return true;
+  }
+
+  /**
+   * Returns whether a neighbor replaces the current supplier. If the supplier loses its role after a full trial, its
+   * rate is recorded for later challenges.
+   */
+  private challenge(current: Supplier, challenger: Peer, nextId: number, isOnDisk: boolean): boolean {
+    const { context, peers } = this.parts;
+    // Any host can claim to have an origin's rumors, so such a claim must not exclude a trusted neighbor.
+    if (peers.isTrusted(challenger) && !peers.isTrusted(current.peer)) return true;
+    // A supplier that has stopped delivering must not block the origin.
+    if (this.isStalled(current)) return true;
+
+    // The disk reader takes over regardless of rates, so that only one neighbor reads its whole log.
+    const isDiskReader = isOnDisk && challenger === this.diskReader;
+    const elapsedMs = context.now - current.since;
+    const trialMs = Math.max(
+      MIN_TRIAL_MS,
+      2 * this.probeTimeoutOf(current.peer),
+      MIN_TRIAL_TIMEOUTS * this.probeTimeoutOf(challenger),
+    );
+    // The supplier has not had enough time to show its rate.
+    if (elapsedMs < trialMs) return isDiskReader;
+    const rate = (nextId - current.firstId) / elapsedMs;
+    // The transfer will end too soon to make up for another slow start.
+    if (current.end - nextId < rate * MIN_REMAINING_TRIALS * trialMs) return isDiskReader;
+    // An earlier supplier returns only if it was twice as fast, so that similar neighbors do not alternate.
+    const mayBeFaster = (current.rates.get(challenger) ?? Number.POSITIVE_INFINITY) >= 2 * rate;
+    if (!mayBeFaster && !isDiskReader) return false;
+    current.rates.set(current.peer, rate);
     return true;
   }
 

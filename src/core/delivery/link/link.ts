@@ -241,14 +241,12 @@ export abstract class Link {
 
   /** See `Delivery.offer`. */
   offer(run: RumorRun, origin: Origin, isNew: boolean, _wasStreamed: boolean): boolean {
-    const { context } = this.parts;
     const nextId = (this.nextIds[origin.slot] ??= run[0].id);
     const flight = this.flights.get(origin);
     let isSent = false;
     for (const rumor of run) {
       const isMissing = rumor.id >= nextId;
-      if (flight !== undefined && flight.sentAt(rumor.id) > context.now - this.ackTimeout) continue;
-      if ((!isMissing || (!isNew && this.isKnownToHave(rumor))) && !this.host.allowsRedundant()) continue;
+      if (!this.admitOffer(rumor, flight, isMissing, isNew)) continue;
       const hasSpace = isNew ? this.hasWindowSpace : this.mayRepeat;
       if (isMissing && !hasSpace) {
         // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
@@ -256,12 +254,22 @@ export abstract class Link {
         if (!this.isSilent) this.defer(origin, lastOf(run).id + 1, isNew);
         break;
       }
+      // A rumor that the peer already has is not worth queuing, but the peer may be missing the rest of the run.
       if (!hasSpace) continue;
       if (isNew ? this.monger(origin, rumor) : this.send(origin, rumor)) isSent = true;
       else if (isNew) probeUnvalidatedPeer(this.parts, this.peer, rumor, origin);
     }
     if (isSent) this.schedule();
     return isSent;
+  }
+
+  /** Returns whether an offered rumor is worth sending. A redundant rumor consumes one unit of the rate limit. */
+  private admitOffer(rumor: Rumor, flight: Flight | undefined, isMissing: boolean, isNew: boolean): boolean {
+    // A copy is already in flight, and its acknowledgment is not overdue yet.
+    if (flight !== undefined && flight.sentAt(rumor.id) > this.parts.context.now - this.ackTimeout) return false;
+    // Mongering also picks peers that have the rumor. The rate limit bounds the cost of those copies.
+    const isRedundant = !isMissing || (!isNew && this.isKnownToHave(rumor));
+    return !isRedundant || this.host.allowsRedundant();
   }
 
   /** See `PacketQueues.enqueue`. By default, the packet is sent at once and without a number. */

@@ -214,9 +214,8 @@ export class RumorQueue {
 
   /**
    * Opens cursors in log order until they have enough rumors to fill the window. Further cursors would only share the
-   * same bandwidth, and each would have to renew its grant. Long origins that are due need no room, because several
-   * neighbors would each read their whole log if they divided interleaved origins among them. Ranges of new
-   * rumors have their own room, because long origins can occupy the room of the history until the transfer ends.
+   * same bandwidth, and each would have to renew its grant. Ranges of new rumors have their own room, because long
+   * origins can occupy the room of the history until the transfer ends.
    */
   private admitWaiting(window: number): void {
     if (this.waiting.size === 0) return;
@@ -224,21 +223,39 @@ export class RumorQueue {
     let room = ADMITTED_WINDOWS * window;
     let freshRoom = room;
     let laterBytes = 0;
-    for (const cursor of cursors.values())
-      if (cursor.isDone) this.remove(cursor.origin);
-      else if (cursor.pauses === 0 && !cursor.isBackground) freshRoom -= this.estimateShare(cursor, window);
-      else if (cursor.pauses === 0 && order.isDue(cursor.position)) room -= this.estimateShare(cursor, window);
-      else if (cursor.pauses === 0) laterBytes += this.estimateShare(cursor, window);
+    for (const cursor of cursors.values()) {
+      if (cursor.isDone) {
+        this.remove(cursor.origin);
+        continue;
+      }
+      // A paused cursor may have to wait long for a grant, so it must not keep other origins out.
+      if (cursor.pauses > 0) continue;
+      const share = this.estimateShare(cursor, window);
+      if (!cursor.isBackground) freshRoom -= share;
+      else if (order.isDue(cursor.position)) room -= share;
+      else laterBytes += share;
+    }
     const next = [...this.waiting].filter(([, { position }]) => order.isDueSoon(position));
     for (const [origin, { from, to, position }] of next.sort(([, a], [, b]) => a.position - b.position)) {
       const isDue = order.isDue(position);
       const isFresh = position < 0 && to - from <= MAX_SHORT_RANGE_IDS;
-      const hasRoom = isFresh ? freshRoom > 0 : room > (isDue ? 0 : laterBytes);
-      if (cursors.size >= MAX_CURSORS || !(hasRoom || (isDue && to - from >= MIN_LONG_HISTORY_IDS))) continue;
+      // Cursors that are not due yet must not keep out a range that can be sent now.
+      const reservedBytes = isDue ? 0 : laterBytes;
+      const hasRoom = isFresh ? freshRoom > 0 : room > reservedBytes;
+      if (!this.mayOpen(to - from, isDue, hasRoom)) continue;
       const share = this.estimateShare(this.open(origin, from), window);
       if (isFresh) freshRoom -= share;
       else room -= share;
     }
+  }
+
+  /** Returns whether a waiting range of `idCount` IDs may get a cursor. */
+  private mayOpen(idCount: number, isDue: boolean, hasRoom: boolean): boolean {
+    if (this.cursors.size >= MAX_CURSORS) return false;
+    // A long range that is due needs no room, because several neighbors would each read their whole log if they divided
+    // interleaved origins among them.
+    if (isDue && idCount >= MIN_LONG_HISTORY_IDS) return true;
+    return hasRoom;
   }
 
   /** Estimates a cursor's unsent bytes, up to one window, so that one long origin does not keep the others waiting. */
