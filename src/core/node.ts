@@ -47,6 +47,8 @@ import {
   type RouteControlPacket,
   RouteOutcome,
   type Rumor,
+  type StatusPacket,
+  type StrategyMessage,
   type Want,
 } from './protocol/packet.js';
 import { lastOf, type RumorRun } from './protocol/rumor-run.js';
@@ -61,6 +63,9 @@ import { UnicastServices } from './unicast-services.js';
 
 export type { PeerInfo } from './peers/peers.js';
 export type { NodeOptions } from './runtime/runtime.js';
+
+/** A packet that can make its sender a peer, unlike the packets of membership. */
+type PeerPacket = Exclude<Packet, LinkPacket | MemberUpdate>;
 
 /**
  * A gossip node without I/O. The host drives it with packets, commands and the current time.
@@ -163,25 +168,41 @@ export class Node {
     if (isLinkPacket(packet)) return membership ? membership.overlay.receive(packet, from) : this.decline(packet, from);
     if (packet.kind === 'members') return this.receiveRecords(packet, from);
     if (packet.kind === 'checkpointReport' && isRecordReport(packet)) return this.receiveRecordReport(packet, from);
+    // A member searches for history beyond its neighbors, which must not create peers either (H9).
     if (membership !== undefined && isHistorySearch(packet) && !parts.peers.has(from))
       return broadcast.history.receiveUnlinked(packet.history, from);
+    // A late packet from a former neighbor must not make that node a peer again.
     if (membership?.overlay.isStray(from) === true) return 'unsolicited';
+
     parts.peers.onPacket(from, packet, bytes);
     broadcast.routeRumors?.onPacketReceived();
+    return this.admit(packet, from) ?? this.deliver(packet, from, run);
+  }
+
+  /** Records a packet's sequence number, and returns the drop reason if the node cannot process the packet now. */
+  private admit(packet: PeerPacket, from: Peer): DropReason | undefined {
+    const { broadcast, parts } = this;
+    // Simple mode replaces the other protocols, so a node accepts either only simple messages or none.
     if ((packet.kind === 'simple') !== this.simple) return 'wrong-mode';
-    if (isBulkPacket(packet) && !acceptNumbered(parts, packet, from) && !isBestEffort(packet)) return 'duplicate';
-    if (!broadcast.hasRoomFor(isRumor(packet) ? packet.origin : undefined, from) && this.wouldAppend(packet)) {
+    // A retransmission must not take effect twice. A best-effort message is numbered only for congestion control.
+    const isDuplicate = isBulkPacket(packet) && !acceptNumbered(parts, packet, from);
+    if (isDuplicate && !isBestEffort(packet)) return 'duplicate';
+    // Dropping new messages while the log has no room applies backpressure to their sender.
+    const hasRoom = broadcast.hasRoomFor(isRumor(packet) ? packet.origin : undefined, from);
+    if (!hasRoom && this.wouldAppend(packet)) {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
       if (packet.kind === 'private') this.services.router.acknowledge(packet, from, RouteOutcome.busy);
       return 'busy';
     }
+    // The drain has ended, so the node would stop without handing over a new message.
     if (this.drainReport !== undefined && this.wouldAppend(packet)) return 'busy';
-    if (isStatusPacket(packet)) {
-      broadcast.receiveStatus(packet, from);
-      this.handover?.onStatus(packet, from);
-      if (packet.kind === 'status') this.startupCheck?.onStatus(packet, from);
-      return this.routeDiscovery?.onStatus(from);
-    }
+    return undefined;
+  }
+
+  /** Calls the handler for an admitted packet's kind. Returns the reason if the packet is dropped. */
+  private deliver(packet: PeerPacket, from: Peer, run: RumorRun | undefined): DropReason | void {
+    const { broadcast } = this;
+    if (isStatusPacket(packet)) return this.receiveStatus(packet, from);
     switch (packet.kind) {
       case 'rumor':
       case 'routeRumor':
@@ -191,9 +212,9 @@ export class Node {
       case 'checkpoint':
         return broadcast.receiveCheckpoint(packet, from);
       case 'checkpointReport':
-        return broadcast.receiveCheckpoint(packet, from) ?? membership?.onReport(from);
+        return broadcast.receiveCheckpoint(packet, from) ?? this.membership?.onReport(from);
       case 'strategyMessage':
-        return broadcast.dissemination?.onStrategyMessage?.(packet, from) || packet.greeting ? undefined : 'wrong-mode';
+        return this.receiveStrategyMessage(packet, from);
       case 'simple':
         return this.simpleMode?.receive(packet, from);
       case 'private':
@@ -209,6 +230,20 @@ export class Node {
       case 'routeAck':
         return this.settings.extensions ? this.receiveRouteControl(packet, from) : 'unknown-kind';
     }
+  }
+
+  private receiveStatus(packet: StatusPacket, from: Peer): void {
+    this.broadcast.receiveStatus(packet, from);
+    this.handover?.onStatus(packet, from);
+    if (packet.kind === 'status') this.startupCheck?.onStatus(packet, from);
+    this.routeDiscovery?.onStatus(from);
+  }
+
+  private receiveStrategyMessage(packet: StrategyMessage, from: Peer): DropReason | void {
+    if (this.broadcast.dissemination?.onStrategyMessage?.(packet, from)) return;
+    // A message with a greeting was sent before its sender learned this node's strategy, so a mismatch is expected.
+    if (packet.greeting !== undefined) return;
+    return 'wrong-mode';
   }
 
   private receiveRecords(packet: MemberUpdate, from: Peer): DropReason | void {

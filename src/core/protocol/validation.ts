@@ -15,6 +15,7 @@ import { LIMITS } from './limits.js';
 import {
   type Handshake,
   HandshakeType,
+  type Keepalive,
   KeepaliveType,
   MAX_REFERRALS,
   MAX_STAMP,
@@ -27,6 +28,7 @@ import {
   type Checkpoint,
   type HistoryMessage,
   type HistoryRange,
+  type Introduction,
   isRumor,
   MAX_CHECKPOINT_ENTRIES,
   MAX_CHECKPOINT_IDS,
@@ -34,9 +36,11 @@ import {
   MAX_HISTORY_RANGES,
   type MessageRumor,
   type Packet,
+  type PrivateMessage,
   type ProgressMessage,
   type RangeFingerprint,
   type Rumor,
+  type UnicastPacket,
 } from './packet.js';
 import { utf8Length } from './utf8.js';
 
@@ -47,22 +51,17 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
     case 'routeRumor':
-      if (packet.id < 1 || packet.id > LIMITS.maxRumorId) return 'bad-id';
-      if (packet.content !== undefined && !hasValidAttributes(packet.content)) return 'malformed';
-      if (!isValidName(packet.origin)) return 'bad-name';
-      return hasValidClusterFields(packet) ? undefined : 'bad-epoch';
+      return validateRumor(packet);
     case 'private':
-      if (!isValidName(packet.origin) || !isValidName(packet.destination)) return 'bad-name';
-      // A binary payload excludes text and must not be empty.
-      return packet.data !== undefined && (packet.data.length === 0 || packet.text !== '') ? 'malformed' : undefined;
+      return validateEndpoints(packet) ?? validatePrivatePayload(packet);
     case 'dataRequest':
     case 'dataReply':
     case 'searchReply':
-      return isValidName(packet.origin) && isValidName(packet.destination) ? undefined : 'bad-name';
+      return validateEndpoints(packet);
     case 'searchRequest':
-      return isValidName(packet.origin) ? undefined : 'bad-name';
+      return validateName(packet.origin);
     case 'routeRequest':
-      return isValidName(packet.destination) ? undefined : 'bad-name';
+      return validateName(packet.destination);
     case 'status':
     case 'challenge':
     case 'challengeResponse':
@@ -76,11 +75,9 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'handshake':
       return isValidHandshake(packet) ? undefined : 'malformed';
     case 'keepalive':
-      return Math.max(packet.stamp, packet.echo) < SHORT_STAMP_RANGE && packet.type <= KeepaliveType.close
-        ? undefined
-        : 'malformed';
+      return isValidKeepalive(packet) ? undefined : 'malformed';
     case 'introduction':
-      return packet.name === undefined || isValidName(packet.name) ? validatePacket(packet.content) : 'bad-name';
+      return validateIntroduction(packet);
     case 'history':
       return isValidHistory(packet.history) ? undefined : 'bad-status';
     case 'fingerprints':
@@ -98,6 +95,32 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'strategyMessage':
       return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
+}
+
+function validateRumor(rumor: Rumor): DropReason | undefined {
+  if (rumor.id < 1 || rumor.id > LIMITS.maxRumorId) return 'bad-id';
+  if (rumor.content !== undefined && !hasValidAttributes(rumor.content)) return 'malformed';
+  if (!isValidName(rumor.origin)) return 'bad-name';
+  return hasValidClusterFields(rumor) ? undefined : 'bad-epoch';
+}
+
+function validateEndpoints({ origin, destination }: UnicastPacket): DropReason | undefined {
+  return validateName(origin) ?? validateName(destination);
+}
+
+function validatePrivatePayload({ data, text }: PrivateMessage): DropReason | undefined {
+  if (data === undefined) return undefined;
+  // A binary payload excludes text and must not be empty.
+  return data.length === 0 || text !== '' ? 'malformed' : undefined;
+}
+
+function validateIntroduction({ name, content }: Introduction): DropReason | undefined {
+  if (name !== undefined && !isValidName(name)) return 'bad-name';
+  return validatePacket(content);
+}
+
+function validateName(name: string): DropReason | undefined {
+  return isValidName(name) ? undefined : 'bad-name';
 }
 
 /** Returns whether `isValid` holds for every origin that a packet could add to a node. */
@@ -157,6 +180,10 @@ function isValidHandshake(packet: Handshake): boolean {
   if (type < HandshakeType.request || type === HandshakeType.disabled) return true;
   if (recipientAddress !== '' && !isValidName(recipientAddress)) return false;
   return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
+}
+
+function isValidKeepalive({ type, stamp, echo }: Keepalive): boolean {
+  return Math.max(stamp, echo) < SHORT_STAMP_RANGE && type <= KeepaliveType.close;
 }
 
 function isValidProgress({ origins, holder }: ProgressMessage, isAnswer: boolean): boolean {
