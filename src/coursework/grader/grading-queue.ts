@@ -409,6 +409,7 @@ export async function runMonitored<T>(
   }
 }
 
+/** Builds and tests a submission. A failure becomes a result that attributes it to the submission or to the grader. */
 async function buildAndRun(
   submission: Submission,
   before: SubmissionResult | undefined,
@@ -420,8 +421,10 @@ async function buildAndRun(
   let [program, steps]: readonly [ExternalProgram, readonly string[]] = [given, []];
   try {
     ({ program, steps } = prepare(given));
+    // The conformance checks cannot communicate with a node that uses another protocol.
     if (grading.checks.length > 0 && !courseOfProgram(program).usesPeersterProtocol)
       throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
+    // During a network outage, a download would only wait for its timeout.
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const { limits } = program;
     const [first] = await runMonitored(limits.build, () => builder.buildAll([{ nodes: ['*'], program }]));
@@ -430,54 +433,92 @@ async function buildAndRun(
     const job = createJob(grading, first?.program ?? program, before);
     const shortestLimit = Math.min(limits.start, limits.client);
     const observed = await runMonitored(shortestLimit, () => runWorkerProcess(job, options), classifyFailures);
-    const failures = observed.networks.flatMap(({ runs }) => runs.flatMap(({ result }) => result.failures));
-    const [rejection] = REJECTED_FLAG.exec([observed.failure, failures, observed.conformance?.failures].join()) ?? [];
-    if (rejection !== undefined && given.node === '')
-      throw new PeersterError('PROGRAM_FAILED', rejection, {
-        unclear: `a detected program rejected its flags (${rejection})`,
-      });
-    if (observed.failure !== undefined)
-      throw new PeersterError(
-        'PROGRAM_FAILED',
-        observed.failure,
-        observed.isTimedOut === true ? { timedOut: 'yes' } : {},
-      );
+    checkObservations(observed, given);
     return { steps, ...mergeObservations(before, observed) };
   } catch (error) {
+    // An interrupted attempt shows nothing about the submission, so it gets no result.
     if (signal.aborted) throw error;
-    const { message, cause = error } = error as Error;
-    const isProgramError =
-      error instanceof PeersterError &&
-      (error.code === 'PROGRAM_FAILED' || (error.code === 'INVALID_REQUEST' && error.metadata['system'] === undefined));
-    // A download that timed out on an overloaded machine can still reveal a network outage.
-    const silent = cause instanceof PeersterError && cause.metadata['silent'] !== undefined ? cause : undefined;
-    const suspect = isProgramError ? error : silent;
-    const diagnosis = suspect && (await builder.findMachineFault(program, suspect));
-    const fault = isProgramError ? diagnosis : (diagnosis ?? message);
-    signal.throwIfAborted();
-    if (diagnosis !== undefined && silent !== undefined)
-      Object.assign(outage, { fault: diagnosis, until: performance.now() + OUTAGE_BACKOFF_MS });
-    const origin =
-      given.node !== '' || given.client !== undefined || given.build.length > 0 ? 'configured' : 'detected';
-    const details: PeersterError['metadata'] = fault === undefined && isProgramError ? error.metadata : {};
-    const { step, timedOut, missing = formatMissingCommandsHint(submission, grading, details) } = details;
-    const explanation = step === 'build' ? `the ${origin} commands do not work for this submission: ` : '';
-    // Allow one retry after a timeout, because a busy machine builds slowly.
-    const isPermanent = before !== undefined || timedOut === undefined;
-    if (missing !== undefined)
-      return {
-        ...failedWith(`${explanation}${missing}`),
-        steps,
-        isGraderFailure: true,
-        isPermanent,
-        needsCommands: step !== 'fetch',
-      };
-    if (fault === undefined && isProgramError)
-      return { ...failedWith(message), steps, isTimedOut: timedOut !== undefined };
-    return { ...failedWith(`grader error, not caused by the submission: ${fault}`), steps, isGraderFailure: true };
+    const machineFault = await diagnoseMachine(error as Error, builder, program, options);
+    // A correct submission would also fail on a broken machine.
+    if (machineFault !== undefined) return { ...graderFailedWith(machineFault), steps };
+    // The student is not responsible for an error in the grader or its configuration.
+    if (!isProgramError(error)) return { ...graderFailedWith((error as Error).message), steps };
+    return { ...describeProgramError(error, submission, given, grading, before !== undefined), steps };
   } finally {
     await builder.close();
   }
+}
+
+/** Throws PROGRAM_FAILED if the worker could not test the submission. `given` is the program before detection. */
+function checkObservations(observed: WorkerObservations, given: ExternalProgram): void {
+  const { failure, networks, conformance, isTimedOut } = observed;
+  const runFailures = networks.flatMap(({ runs }) => runs.flatMap(({ result }) => result.failures));
+  const [rejection] = REJECTED_FLAG.exec([failure, runFailures, conformance?.failures].join()) ?? [];
+  // If a detected program rejects the standard flags, the grader may have picked the wrong program.
+  if (rejection !== undefined && given.node === '')
+    throw new PeersterError('PROGRAM_FAILED', rejection, {
+      unclear: `a detected program rejected its flags (${rejection})`,
+    });
+  if (failure !== undefined)
+    throw new PeersterError('PROGRAM_FAILED', failure, isTimedOut === true ? { timedOut: 'yes' } : {});
+}
+
+/** Returns whether the submission may have caused an error. */
+function isProgramError(error: unknown): error is PeersterError {
+  if (!(error instanceof PeersterError)) return false;
+  return (
+    error.code === 'PROGRAM_FAILED' || (error.code === 'INVALID_REQUEST' && error.metadata['system'] === undefined)
+  );
+}
+
+/**
+ * Returns the fault of this machine that explains an error, if there is one, and records a network outage.
+ *
+ * @throws If the signal aborts grading.
+ */
+async function diagnoseMachine(
+  error: Error,
+  builder: ExternalPrograms,
+  program: ExternalProgram,
+  { signal, outage }: GraderOptions,
+): Promise<string | undefined> {
+  // A download that timed out on an overloaded machine can still reveal a network outage.
+  const { cause = error } = error;
+  const timeout = cause instanceof PeersterError && cause.metadata['silent'] !== undefined ? cause : undefined;
+  const suspect = isProgramError(error) ? error : timeout;
+  if (suspect === undefined) return undefined;
+  const fault = await builder.findMachineFault(program, suspect);
+  // An abort also fails the checks of the machine, which is not a fault.
+  signal.throwIfAborted();
+  // Only a timeout starts the backoff, because other failures do not keep the next submission waiting.
+  if (fault !== undefined && timeout !== undefined)
+    Object.assign(outage, { fault, until: performance.now() + OUTAGE_BACKOFF_MS });
+  return fault;
+}
+
+/** Returns the result for a program that failed on a working machine. `given` is the program before detection. */
+function describeProgramError(
+  { message, metadata }: PeersterError,
+  submission: Submission,
+  given: ExternalProgram,
+  grading: GradingConfig,
+  isRetry: boolean,
+): BuildAndRunResult {
+  const { step, timedOut, missing = formatMissingCommandsHint(submission, grading, metadata) } = metadata;
+  const isTimedOut = timedOut !== undefined;
+  // The grader had all the commands and tools that it needed, so the failure counts against the submission.
+  if (missing === undefined) return { ...failedWith(message), isTimedOut };
+
+  const isConfigured = given.node !== '' || given.client !== undefined || given.build.length > 0;
+  const origin = isConfigured ? 'configured' : 'detected';
+  const explanation = step === 'build' ? `the ${origin} commands do not work for this submission: ` : '';
+  return {
+    ...failedWith(`${explanation}${missing}`),
+    isGraderFailure: true,
+    // Allow one retry after a timeout, because a busy machine builds slowly.
+    isPermanent: isRetry || !isTimedOut,
+    needsCommands: step !== 'fetch',
+  };
 }
 
 /**
@@ -553,6 +594,10 @@ function createEnsureProgramCommand(command: string, { isSandboxed }: ExternalPr
 
 function failedWith(failure: string): BuildAndRunResult {
   return { ...EMPTY_OBSERVATIONS, steps: [], failure };
+}
+
+function graderFailedWith(fault: string): BuildAndRunResult {
+  return { ...failedWith(`grader error, not caused by the submission: ${fault}`), isGraderFailure: true };
 }
 
 interface WorkerOptions {
