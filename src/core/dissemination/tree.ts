@@ -364,7 +364,8 @@ export class Tree implements Dissemination, StatusPolicy {
   isServed(origin: Origin, peer: Peer, mayAwaitIds = false): boolean {
     const branch = this.branches[origin.slot];
     if (branch === undefined || branch.ageAt(this.parts.context.now) >= MAX_TRANSIT_TIME_MS) return false;
-    // A restarted publisher asks only one neighbor for its rumors, and that neighbor may have missed the latest rumor.
+    // A restarted publisher asks only one neighbor for the rumors that it published before the restart, and that
+    // neighbor may have missed the latest rumor.
     if (mayAwaitIds && peer === branch.publisher) return false;
     this.announcements.add(this.linkTo(peer) as TreeLink, origin.name, false);
     return true;
