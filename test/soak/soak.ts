@@ -9,6 +9,7 @@
 // gap for whatever that node has deleted, and the archive cannot mask a wrong reply.
 //
 // The limits and the expiry of origins scale with the duration, so that every run reaches a steady state in its first half.
+// The cache of decoded log entries has a fixed size, so a short run cannot fill it and does not check memory growth.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,6 +17,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { Random } from '../../src/core/protocol/random.js';
+import { DECODED_ENTRIES } from '../../src/node/storage/log/segment-reader.js';
 import { type CheckedGap, type CheckedMessage, findMissing, HistoryChecker } from '../support/history-checker.js';
 import { checkListing, findRetentionViolations } from './listing.js';
 import { type SoakHost, SoakNode, type SoakRetention } from './soak-node.js';
@@ -49,8 +51,11 @@ const PLANNED_WRAPS = 12;
 const KILL_INTERVAL_MS = 20_000;
 /** Every fourth fault is an outage that exceeds the age limit of `by-age`. */
 const FAULTS_PER_OUTAGE = 4;
-/** Limit of the witness's log in memory. In a long run, the witness therefore also serves its peers from disk. */
-const MAX_WITNESS_LOG_ENTRIES = 300;
+/**
+ * Limit of the witness's log in memory. In a long run, the witness therefore also serves its peers from disk. In a run
+ * of 30 minutes, one listing reads enough entries from disk to replace the whole cache of decoded entries.
+ */
+const MAX_WITNESS_LOG_ENTRIES = 100;
 const SAMPLES = 40;
 /** Maximum growth of each median from the third quarter of the run to the fourth, as a fraction. */
 const MAX_GROWTH: Sample = { heap: 0.03, rss: 0.1, disk: 0.15 };
@@ -74,6 +79,8 @@ class Soak implements SoakHost {
   private readonly sendTimes = new Map<string, number>();
   /** The texts of the acknowledged messages whose only copy may have been on a wiped disk. */
   private readonly possiblyLost = new Set<string>();
+  /** The slots of the witness's cache of decoded entries that were filled in the first half of the run. */
+  private readonly filledSlots = new Set<number>();
   /** Size limit of the witness. */
   private readonly retentionBytes: number;
   /** Mean interval between faults, which is also the age limit of `by-age`. */
@@ -106,6 +113,10 @@ class Soak implements SoakHost {
 
   private get remainingMs(): number {
     return this.startedAt + this.options.durationMs - performance.now();
+  }
+
+  private get wereCachesFull(): boolean {
+    return this.filledSlots.size === DECODED_ENTRIES;
   }
 
   async run(): Promise<boolean> {
@@ -243,6 +254,7 @@ class Soak implements SoakHost {
     const { samples, options } = this;
     while (samples.length < SAMPLES) {
       await sleep(Math.max(0, this.remainingMs - options.durationMs * (1 - (samples.length + 1) / SAMPLES)));
+      await this.fillCaches();
       const { heapUsed, external, rss } = await this.node('witness').measureMemory();
       const sample = {
         heap: heapUsed + external,
@@ -256,6 +268,18 @@ class Soak implements SoakHost {
       const faults = `${this.kills} kills, ${this.wipes} wiped disks, ${this.outages} outages`;
       this.print(`${this.checker.acknowledged.length} messages, ${faults}, ${usage.join(', ')}`);
     }
+  }
+
+  /**
+   * Lists the witness's log, which fills its cache of decoded entries and its smaller page cache. Otherwise, the memory
+   * use of these caches would depend on the entries that restarted peers happen to fetch. The listing also evicts old
+   * entries that were sent to a peer, each of which can keep a slab alive.
+   */
+  private async fillCaches(): Promise<void> {
+    const { entries } = await this.node('witness').list();
+    if (this.samples.length >= SAMPLES / 2) return;
+    // The newest entries are still in memory, and bypass the caches.
+    for (const { offset } of entries.slice(0, -this.witnessLogEntries)) this.filledSlots.add(offset % DECODED_ENTRIES);
   }
 
   /** Waits until every node is up to date and within its limits, and reports the violations that remain. */
@@ -306,7 +330,11 @@ class Soak implements SoakHost {
     const wraps = Math.floor(Math.min(bytes / this.retentionBytes, archived.length / this.maxLogEntries));
     this.print(`the witness's log wrapped at least ${wraps} times`);
     if (wraps < MIN_WRAPS) checker.failures.add(`the witness's log wrapped only ${wraps} times`);
-    for (const name of ['heap', 'rss', 'disk'] as const) {
+    const filled = `the first half of the run filled ${this.filledSlots.size} of ${DECODED_ENTRIES} cache slots`;
+    this.print(filled);
+    const isLongRun = this.retentionBytes / MEAN_TEXT_BYTES >= this.witnessLogEntries + DECODED_ENTRIES;
+    if (isLongRun && !this.wereCachesFull) checker.failures.add(`cannot measure memory growth, because ${filled}`);
+    for (const name of this.wereCachesFull ? (['heap', 'rss', 'disk'] as const) : (['disk'] as const)) {
       const values = samples.map((sample) => sample[name]);
       const [third, fourth] = [median(values.slice(SAMPLES / 2, -SAMPLES / 4)), median(values.slice(-SAMPLES / 4))];
       const change = `${formatBytes(third)} in the third quarter, ${formatBytes(fourth)} in the fourth`;
@@ -349,7 +377,10 @@ class Soak implements SoakHost {
     for (const failure of checker.failures) this.print(`FAIL: ${failure}`);
     const hasPassed = checker.failures.size === 0;
     if (hasPassed) rmSync(directory, { recursive: true });
-    this.print(hasPassed ? 'PASS' : `FAIL: the nodes' data and diagnostics are in ${directory}`);
+    const success = this.wereCachesFull
+      ? 'PASS'
+      : 'PARTIAL PASS: the run was too short to fill the caches, so memory growth was not measured; omit --minutes to measure it';
+    this.print(hasPassed ? success : `FAIL: the nodes' data and diagnostics are in ${directory}`);
     return hasPassed;
   }
 

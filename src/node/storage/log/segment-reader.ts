@@ -11,7 +11,7 @@ import type { SegmentIndex } from './segment-index.js';
  * Number of decoded entries that readers share, and the maximum size of each. The entries take up to 2 MiB. An entry
  * that was sent to a peer can also keep a slab of 16 KiB alive (see wire/slab.ts), which adds up to 8 MiB.
  */
-const DECODED_ENTRIES = 512;
+export const DECODED_ENTRIES = 512;
 const MAX_DECODED_BYTES = 4_096;
 
 export abstract class SegmentReader<Summary extends SegmentSummary> implements LogSegments {
