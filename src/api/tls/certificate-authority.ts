@@ -5,7 +5,7 @@ import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:cry
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { invalidSetting } from '../../core/protocol/errors.js';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { ensureDurableDirectory } from '../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles } from '../../node/storage/partial-files.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import { getSubjectField } from '../access/certificate-subject.js';
@@ -29,7 +29,7 @@ const RENEW_BEFORE_MS = 30 * 86_400_000;
  */
 export async function ensureCertificates(directory: CertificateDirectory): Promise<boolean> {
   try {
-    ensureDirectory(directory.path, 0o700);
+    ensureDurableDirectory(directory.path, 0o700);
     removeAbandonedFiles(directory.path);
     const isNew = !directory.has('ca.pem');
     if (isNew) await createAuthority(directory);
@@ -198,7 +198,7 @@ export async function createClientDirectory(
   const authority = loadCertificateAuthority(server);
   checkOwner(server, client, identity.name);
   const { createClientCertificate } = await import('./sign-certificate.js');
-  ensureDirectory(client.path, 0o700);
+  ensureDurableDirectory(client.path, 0o700);
   const certificate = await createClientCertificate(authority, ensurePrivateKey(client, 'client-key.pem'), identity);
   client.replace('client.pem', certificate);
   client.create('ca.pem', server.read('ca.pem'));

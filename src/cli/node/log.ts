@@ -11,7 +11,7 @@ import { toMessage } from '../../api/messages/log-messages.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { toVisible } from '../../node/log-reader.js';
 import { checkDataVersion } from '../../node/storage/data-version.js';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { ensureDurableDirectory } from '../../node/storage/ensure-directory.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
 import { compactLog } from '../../node/storage/log/compact-log.js';
 import { DirectoryDisk, logDirectory, openLogDirectory } from '../../node/storage/log/directory-disk.js';
@@ -278,7 +278,7 @@ async function restore(
   if (!isBackup(backup)) throw new Error(`${backup} is not a complete backup created by "peerster log backup"`);
   if (isBackup(directory))
     throw new Error(`cannot restore to ${directory} because it is a backup; specify the node's data directory`);
-  ensureDirectory(directory);
+  ensureDurableDirectory(directory);
   await withDirectoryLock(directory, async () => {
     if (listSegments(openLogDirectory(directory)).length > 0 && !replace)
       throw new Error(

@@ -5,7 +5,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { ensureDurableDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile, WORLD_READABLE_MODE } from '../../node/storage/partial-files.js';
 import type { Submission } from './find-submissions.js';
 import type { SubmissionResult } from './grade-class.js';
@@ -18,7 +18,7 @@ import { type GradingConfig, getCommandOverrides } from './grading-file.js';
 export class ResultStore {
   /** Creates `directory` if it does not exist. */
   constructor(private readonly directory: string) {
-    ensureDirectory(directory);
+    ensureDurableDirectory(directory);
   }
 
   /**

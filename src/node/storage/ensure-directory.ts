@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, statSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
@@ -15,6 +15,32 @@ export function ensureDirectory(path: string, mode = 0o777): void {
   // Retry even if the parent exists, because another process may have just created it.
   const retryError = makeDirectory(path, mode);
   if (retryError !== undefined) throw retryError;
+}
+
+/** Like `ensureDirectory`, but the new directories also survive a power failure. */
+export function ensureDurableDirectory(path: string, mode?: number): void {
+  const missing: string[] = [];
+  for (let each = path; !existsSync(each) && each !== dirname(each); each = dirname(each)) missing.push(each);
+  ensureDirectory(path, mode);
+  for (const created of missing) syncDirectorySync(dirname(created));
+}
+
+/**
+ * Makes the names in a directory durable. Skips a directory that cannot be synced: on
+ * Windows, without read permission (EACCES), or on a file system that does not support the operation (EINVAL).
+ */
+export function syncDirectorySync(directory: string): void {
+  if (process.platform === 'win32') return;
+  let fd: number | undefined;
+  try {
+    fd = openSync(directory, 'r');
+    fsyncSync(fd);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EACCES' && code !== 'EINVAL') throw error;
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
 }
 
 /** Creates one directory. Returns the error if the directory still does not exist afterward. */

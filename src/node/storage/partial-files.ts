@@ -18,7 +18,7 @@ import {
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
-import { ensureDirectory } from './ensure-directory.js';
+import { ensureDurableDirectory, syncDirectorySync } from './ensure-directory.js';
 
 let hostId: string | undefined;
 /**
@@ -136,7 +136,7 @@ export const WORLD_READABLE_MODE = 0o644;
  */
 export function createFile(path: string, contents: Contents): boolean {
   if (existsSync(path)) return false; // Return before writing anything, because the directory may be read-only.
-  ensureDirectory(dirname(path));
+  ensureDurableDirectory(dirname(path));
   return withPartial(path, contents, PRIVATE_MODE, (partial) => {
     try {
       linkSync(partial, path);
@@ -157,11 +157,14 @@ type Contents = string | Uint8Array;
 
 function withPartial<T>(path: string, contents: Contents, mode: number, finish: (partial: string) => T): T {
   const partial = makePartialFilePath(dirname(path));
+  let result: T;
   try {
     // Sync the file so that a crash cannot leave an empty key file.
     writeFileSync(partial, contents, { mode, flush: true });
-    return finish(partial);
+    result = finish(partial);
   } finally {
     rmSync(partial, { force: true });
   }
+  syncDirectorySync(dirname(path));
+  return result;
 }

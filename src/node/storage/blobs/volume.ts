@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { ensureDirectory, permissionAdvice } from '../ensure-directory.js';
+import { ensureDurableDirectory, permissionAdvice } from '../ensure-directory.js';
 import { openAndLockFile } from '../open-locked.js';
 import { OpenFile, syncDirectory, writeFullySync, writeReplacement } from './open-file.js';
 import { sha256 } from './sha256.js';
@@ -255,7 +255,7 @@ class Journal {
  */
 export async function openDataDirectory(directory: string): Promise<Volume> {
   try {
-    ensureDirectory(directory);
+    ensureDurableDirectory(directory);
     const fd = await openAndLockFile(join(directory, 'chunks'));
     if (fd === undefined)
       throw new PeersterError(

@@ -20,9 +20,9 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
-import { ensureDirectory } from '../ensure-directory.js';
+import { ensureDurableDirectory, syncDirectorySync } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
-import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog, syncDirectorySync } from './directory-disk.js';
+import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const CHECKSUM_FILE = 'SHA256SUMS';
@@ -34,7 +34,7 @@ const BACKUP_FILE_PATTERN = /^(FORMAT_VERSION|log\/\d{8,}\.(segment|index|repair
  * error.
  */
 export function writeBackup(dataDirectory: string, backup: string): void {
-  ensureDirectory(dirname(backup));
+  ensureDurableDirectory(dirname(backup));
   mkdirSync(backup, { mode: 0o700 });
   try {
     const copied: string[] = [];
@@ -106,7 +106,7 @@ function listBackupFiles(dataDirectory: string): string[] {
 
 function writeNew(path: string, chunks: Iterable<Uint8Array | string>): void {
   try {
-    ensureDirectory(dirname(path), 0o700);
+    ensureDurableDirectory(dirname(path), 0o700);
     const fd = openSync(path, 'wx', 0o600);
     try {
       for (const chunk of chunks) writeFileSync(fd, chunk);
@@ -156,7 +156,7 @@ export async function restoreBackup(backup: string, dataDirectory: string, isRep
   // Recover from an interrupted replacement, which may have left the log under another name.
   openLogDirectory(dataDirectory);
   // Make sure that `log` exists, so that a restart after a crash treats `log.new` as incomplete and discards it.
-  ensureDirectory(logDirectory(dataDirectory));
+  ensureDurableDirectory(logDirectory(dataDirectory));
   await replaceLog(dataDirectory, () => {
     for (const name of names) {
       const source = join(backup, name);

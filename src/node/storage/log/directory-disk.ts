@@ -5,11 +5,9 @@
 // not exist.
 
 import {
-  closeSync,
   constants,
   existsSync,
   fstatSync,
-  fsyncSync,
   openSync,
   readdirSync,
   readSync,
@@ -25,7 +23,7 @@ import { readProcFile } from '../../proc-file.js';
 import { OpenFile, syncDirectory } from '../blobs/open-file.js';
 import { checkDataVersion, DATA_FORMAT_VERSION, LOG_DIRECTORIES, VERSION_FILE } from '../data-version.js';
 import { isDiskFullError } from '../disk-full.js';
-import { ensureDirectory } from '../ensure-directory.js';
+import { ensureDirectory, ensureDurableDirectory, syncDirectorySync } from '../ensure-directory.js';
 import { removeAbandonedFiles, replaceFile } from '../partial-files.js';
 import type { DiskCallback, IndexFiles, LogDisk, LogFile, LogProgress, ReadableFile } from './log-disk.js';
 import { ReserveFile } from './reserve-file.js';
@@ -71,10 +69,9 @@ export function openLogDirectory(dataDirectory: string): DirectoryDisk {
 function writeVersionFile(dataDirectory: string): void {
   const path = join(dataDirectory, VERSION_FILE);
   try {
-    ensureDirectory(dataDirectory);
+    ensureDurableDirectory(dataDirectory);
     removeAbandonedFiles(dataDirectory);
     replaceFile(path, `${DATA_FORMAT_VERSION}\n`);
-    syncDirectorySync(dataDirectory);
   } catch (error) {
     const advice = isDiskFullError(error) ? '; free up disk space' : '';
     throw new PeersterError('DISK_FAILED', `cannot write ${path}: ${(error as Error).message}${advice}`);
@@ -344,15 +341,4 @@ class DirectoryFile implements LogFile {
 
 function settle(work: Promise<void>, onDone: DiskCallback): void {
   void work.then(() => onDone(null), onDone);
-}
-
-/** Makes the names in a directory durable. */
-export function syncDirectorySync(directory: string): void {
-  if (process.platform === 'win32') return;
-  const fd = openSync(directory, constants.O_RDONLY);
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
 }

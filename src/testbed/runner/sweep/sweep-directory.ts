@@ -10,7 +10,7 @@ import { basename, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS, settingUnit } from '../../../core/protocol/settings.js';
-import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
+import { ensureDurableDirectory } from '../../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../node/storage/partial-files.js';
 import { formatBytes } from '../../../text/format.js';
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
@@ -246,7 +246,7 @@ export class SweepDirectory {
   /** Creates the shard directory and removes stale temporary files. Throws DISK_FAILED unless `bytes` are free. */
   private prepare(bytes: number): void {
     try {
-      ensureDirectory(this.shardDirectory);
+      ensureDurableDirectory(this.shardDirectory);
     } catch (error) {
       throw new PeersterError('DISK_FAILED', `cannot write to ${this.path}: ${(error as Error).message}`);
     }

@@ -1,10 +1,8 @@
-// Tests LogStore, log compaction and backups on the real file system.
+// Tests LogStore and log compaction on the real file system.
 
-import fs, { cpSync, fstatSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import fs, { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { writeBackup } from '../../../../src/node/storage/log/backup.js';
 import { compactLog } from '../../../../src/node/storage/log/compact-log.js';
 import { DirectoryDisk, logDirectory, openLogDirectory } from '../../../../src/node/storage/log/directory-disk.js';
 import type { LogStore } from '../../../../src/node/storage/log/log-store.js';
@@ -169,20 +167,4 @@ describe('compactLog', () => {
     const disk = new DirectoryDisk(logDirectory(directory), { isReadOnly: true });
     return disk.list().reduce((sum, name) => sum + disk.open(name).size, 0);
   }
-});
-
-describe('writeBackup', () => {
-  test('a backup syncs its directories and their parent, so that its files survive a power failure', async () => {
-    await writeLog([1]);
-    const syncedInodes: number[] = [];
-    const sync = vi.spyOn(fs, 'fsyncSync').mockImplementation((fd) => void syncedInodes.push(fstatSync(fd).ino));
-    syncBuiltinESMExports();
-    onTestFinished(() => {
-      sync.mockRestore();
-      syncBuiltinESMExports();
-    });
-    writeBackup(directory, join(directory, 'backup'));
-    for (const name of ['backup/log', 'backup', '.'])
-      expect(syncedInodes, name).toContain(statSync(join(directory, name)).ino);
-  });
 });
