@@ -1,6 +1,9 @@
 // Tests how commands read from standard input.
 
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Status } from 'nice-grpc-common';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { PeersterError } from '../../clients/typescript/src/errors.js';
+import { Node } from '../../clients/typescript/src/node.js';
 import { main } from '../../src/cli/main.js';
 import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { makeTestDirectory } from '../support/test-directory.js';
@@ -132,6 +135,15 @@ describe('peerster send --lines', () => {
   test('splits input that exceeds the batch limit', async () => {
     const { stdout } = await sendLines('many', inputChunks(Buffer.from('x\n'.repeat(1_001))), '--json');
     expect(stdout.match(/"lastId":\d+/g)).toEqual(['"lastId":1000', '"lastId":1001']);
+  });
+
+  test('counts a batch as published if the node discarded it before enough replicas confirmed it', async () => {
+    const error = new PeersterError(Status.FAILED_PRECONDITION, 'MESSAGE_DISCARDED', 'the message was discarded');
+    const sendBatch = vi.spyOn(Node.prototype, 'sendBatch').mockRejectedValue(error);
+    onTestFinished(() => sendBatch.mockRestore());
+    const { status, stderr } = await sendLines('discarded', inputChunks(Buffer.from('one\n\ntwo\n')));
+    expect(status).toBe(1);
+    expect(stderr).toContain('Published 2 lines. To continue, send the input from line 4.');
   });
 
   test('stops at an endless line and reports how many lines were published', async () => {

@@ -74,6 +74,13 @@ describe('the toolchains in the sandbox', requires('sandbox'), () => {
     },
   );
 
+  test("a toolchain's link to ~/.local/share does not reveal that directory", async () => {
+    const prefix = join(home, 'tools');
+    writeScript(join(prefix, 'bin/node'), 'echo works');
+    symlinkSync('../.local/share', join(prefix, 'share'));
+    expect(await runInSandbox(prefix, `grep -Rl PRIVATE ${root}; ${prefix}/bin/node`)).toBe('works\n');
+  });
+
   test("a script in a project's bin directory does not reveal the rest of the project", async () => {
     const prefix = join(home, 'course');
     for (const tool of ['make', 'node']) writeScript(join(prefix, 'bin', tool), 'echo works');

@@ -36,7 +36,8 @@ test('the web UI offers no controls that a read-only token cannot use', async ({
     pages.stopCollectingErrors();
     await programs.killAll();
   });
-  const [file, token] = [join(directory.path, 'tokens'), 'r'.repeat(32)];
+  // The login link must preserve the punctuation of a Base64 token.
+  const [file, token] = [join(directory.path, 'tokens'), `${'r'.repeat(32)}+/8=`];
   writeFileSync(file, `read ${token}\n`, { mode: 0o600 });
   const flags = ['-UIPort=0', '-GUIPort=0', '--gossip-addr=127.0.0.1:0', '-ready', `-token-file=${file}`];
   const { webUrl } = await programs.start(['node', ...flags]).ready();
