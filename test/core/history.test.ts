@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Capability, type HistoryRange, historyPacket, type Packet, rumor } from '../../src/core/protocol/packet.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
@@ -185,6 +186,20 @@ describe('history', () => {
     const node = runOffers(extended({ peers: [a, b] }), 1, range(1, 9));
     expect(idsOf(runOffers(node, 25))).toEqual([]);
     expect(idsOf(runOffers(node, 45))).toEqual(['1-4 unavailable']);
+  });
+
+  test.each([
+    [1, []],
+    [3, ['1-2 unavailable']],
+  ])('an offer from ID %i stands while thousands of other origins are on offer', (firstId, expected) => {
+    const node = extended({ peers: [a, b] });
+    node.receive(a, historyPacket('offer', range(5, 9), CAPABILITIES));
+    node.receive(b, historyPacket('offer', range(firstId, 9), CAPABILITIES));
+    for (let index = 0; index < 5 * LIMITS.historyWaits; index++) {
+      const other = { origin: `other${index}`, firstId: 1, nextId: 2, publishedAt: undefined };
+      node.receive(a, historyPacket('offer', [other], CAPABILITIES));
+    }
+    expect(idsOf(runOffers(node, 25))).toEqual(expected);
   });
 
   test('a node repeats its queries less often during a long wait', () => {

@@ -3,7 +3,6 @@
 // An overloaded neighbor answers late and may lose its link, so an offer has no timeout. It stands until the neighbor
 // replaces it or is no longer alive.
 
-import { setBounded } from '../collections.js';
 import type { NodeComponents } from '../delivery/components.js';
 import type { Overlay } from '../membership/overlay.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -23,18 +22,31 @@ export class HistoryOffers {
   constructor(
     private readonly parts: NodeComponents,
     private readonly node: { readonly membership: { readonly overlay: Overlay } | undefined },
+    /** The open waits by origin. */
+    private readonly waits: ReadonlyMap<string, unknown>,
   ) {}
 
   record(range: HistoryRange, peer: Peer): void {
     const epoch = this.node.membership?.overlay.memberAt(peer)?.epoch;
     const others = this.list(range.origin).filter((offer) => offer.peer !== peer && !(epoch && offer.epoch === epoch));
-    setBounded(this.byOrigin, range.origin, [...others, { ...range, peer, epoch }], LIMITS.historyWaits);
+    this.byOrigin.set(range.origin, [...others, { ...range, peer, epoch }]);
+    if (this.byOrigin.size > this.waits.size + LIMITS.historyWaits) this.evict();
   }
 
   /** Returns the offers of live nodes that include or follow this node's next ID. */
   list(origin: string): readonly Offer[] {
     const nextId = this.parts.rumors.nextIdOf(origin);
     return this.byOrigin.get(origin)?.filter((offer) => offer.nextId > nextId && this.isAlive(offer)) ?? [];
+  }
+
+  /** Evicts the oldest origin that has no wait. A wait that lost its offers would skip rumors that are still available. */
+  private evict(): void {
+    for (const [origin, offers] of this.byOrigin) {
+      this.byOrigin.delete(origin);
+      if (!this.waits.has(origin)) return;
+      // Move the origin to the end, so that the next eviction does not examine it again.
+      this.byOrigin.set(origin, offers);
+    }
   }
 
   private isAlive({ peer, epoch }: Offer): boolean {

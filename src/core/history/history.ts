@@ -96,7 +96,7 @@ export class History implements Timer {
     private readonly parts: NodeComponents,
     private readonly node: HistoryHost,
   ) {
-    this.offers = new HistoryOffers(parts, node);
+    this.offers = new HistoryOffers(parts, node, this.waits);
   }
 
   receive({ kind, ranges, after, age }: HistoryMessage, from: Peer): void {

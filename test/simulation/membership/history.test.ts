@@ -2,6 +2,10 @@
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import type { Peer } from '../../../src/core/protocol/context.js';
+import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import { entryAt } from '../../support/messages.js';
 import { replayHint, seeds } from '../../support/seeds.js';
@@ -55,6 +59,36 @@ describe('a joiner whose neighbors have discarded history', () => {
       const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
       cluster.run(10_000);
       expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: ['1-20'], messages: 40 });
+    }
+  });
+
+  test('skips only what no member retains if there are more origins than waits', { tags: ['slow'] }, async () => {
+    const origins = LIMITS.historyWaits + 100;
+    for (const seed of seeds(1)) {
+      const cluster = new EmulatedCluster({ seed, nodes: 3, settings: { maxLogEntries: origins, maxNeighbors: 3 } });
+      const keeper = await addMember(cluster, { maxLogEntries: 2 * origins });
+      // These members take the keeper's free links, so that the joiner must search for the keeper.
+      for (let added = 0; added < 3; added++) await addMember(cluster, {});
+      cluster.run(5_000);
+      const fields = {
+        publishedAt: cluster.network.time.toWall(cluster.now),
+        requestId: '',
+        requestIndex: 0,
+        previous: undefined,
+      };
+      for (const id of [1, 2, 3]) {
+        cluster.network.act(keeper, (core) => {
+          for (let index = 0; index < origins; index++) {
+            const origin = joinOrigin(`former${index}`, index.toString(16).padStart(16, 'a'));
+            core.receive(rumor(origin, id, 'x', undefined, fields), core.neighbors.at(0) as Peer);
+          }
+        });
+        cluster.run(2_000);
+      }
+      const joiner = await addMember(cluster, { maxLogEntries: 4 * origins });
+      cluster.run(20_000);
+      const { gaps, messages } = historyOf(cluster, joiner);
+      expect([new Set(gaps), messages], replayHint(seed)).toEqual([new Set(['1-1']), 2 * origins]);
     }
   });
 
