@@ -57,7 +57,7 @@ const FAULTS_PER_OUTAGE = 4;
  */
 const MAX_WITNESS_LOG_ENTRIES = 100;
 const SAMPLES = 40;
-/** Maximum growth of each median from the third quarter of the run to the fourth, as a fraction. */
+/** Maximum growth of each measurement from the third quarter of the run to the fourth, as a fraction. */
 const MAX_GROWTH: Sample = { heap: 0.03, rss: 0.1, disk: 0.15 };
 /** Time for which the archive must have had a message before the message counts as offered, in milliseconds. */
 const MIN_OFFER_MS = 10_000;
@@ -336,7 +336,10 @@ class Soak implements SoakHost {
     if (isLongRun && !this.wereCachesFull) checker.failures.add(`cannot measure memory growth, because ${filled}`);
     for (const name of this.wereCachesFull ? (['heap', 'rss', 'disk'] as const) : (['disk'] as const)) {
       const values = samples.map((sample) => sample[name]);
-      const [third, fourth] = [median(values.slice(SAMPLES / 2, -SAMPLES / 4)), median(values.slice(-SAMPLES / 4))];
+      // Pending calls and slabs enlarge the heap only temporarily, whereas a leak also raises its minimum.
+      const levelOf = (quarter: readonly number[]): number =>
+        name === 'heap' ? Math.min(...quarter) : median(quarter);
+      const [third, fourth] = [levelOf(values.slice(SAMPLES / 2, -SAMPLES / 4)), levelOf(values.slice(-SAMPLES / 4))];
       const change = `${formatBytes(third)} in the third quarter, ${formatBytes(fourth)} in the fourth`;
       this.print(`${name}: ${change}`);
       if (fourth > third * (1 + MAX_GROWTH[name])) checker.failures.add(`${name} is not flat: ${change}`);
