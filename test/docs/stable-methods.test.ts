@@ -6,10 +6,28 @@ import { ROOT } from '../architecture/sources.js';
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const findAll = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, group = '']) => group);
 
-// `unrelated` lists the names that belong to the standard library or to a message of peerster.v1.
+// `unrelated` lists the names that belong to the standard library or to the generated code of peerster.v1, and
+// `Next`, because the text below the table declares reading a watch stable.
 test.each([
   { language: 'python', column: 2, unrelated: ['append', 'text', 'uniform', 'values'] },
-  { language: 'go', column: 3, unrelated: ['Background', 'Fatal', 'T'] },
+  {
+    language: 'go',
+    column: 3,
+    unrelated: [
+      'Context',
+      'Fatal',
+      'Fatalf',
+      'GetMessages',
+      'GetText',
+      'ListMessages',
+      'ListMessagesRequest',
+      'Minute',
+      'Next',
+      'RPC',
+      'T',
+      'WithTimeout',
+    ],
+  },
 ])('the $language tests in the README use only stable methods', ({ language, column, unrelated }) => {
   const [section = ''] = findAll(read('clients/README.md'), /^## Stable methods$(.*?)^## /gms);
   const stable = section.split('\n').flatMap((row) => findAll(row.split('|')[column] ?? '', /(\w+)`/g));
