@@ -34,7 +34,7 @@ export const VIEWS = [
       const network = 'net1';
       const links = { delay: { uniform: { min: '0.1s', max: '0.2s' } } };
       const topology = { name: 'clusters:2', nodes: 24 };
-      await api('NetworkService/CreateNetwork', { name: network, seed: 4, topology, links, strategy: 'mongering' });
+      await api('NetworkService/CreateNetwork', { name: network, seed: 4, topology, links });
       const groups = [{ names: ['n1..n12'] }, { names: ['n13..n24'] }];
       await api('NetworkService/AddFaults', {
         network,
