@@ -41,10 +41,9 @@ const PHASES = { start: 15, before: 40, cut: 40, after: 60 };
 const MESSAGES_PER_SECOND = 50;
 
 /** Size and margins of a panel, in pixels. */
-const PANEL_LAYOUT = { width: 300, height: 176, marginLeft: 56, marginRight: 12, marginTop: 44, marginBottom: 12 };
+const PANEL_LAYOUT = { width: 300, height: 182, marginLeft: 56, marginRight: 12, marginTop: 50, marginBottom: 12 };
 const COLUMNS = 3;
-const SERIES_COLORS = ['accent', 'source', 'packet-file', 'packet-private', 'packet-search', 'warn'];
-const MAX_LEGEND_ENTRIES = 5;
+const SERIES_COLORS = ['accent', 'source', 'packet-file', 'packet-private', 'packet-search', 'warn', 'text'];
 
 const directory = mkdtempSync(join(tmpdir(), 'peerster-dashboard-'));
 const children = [];
@@ -194,11 +193,18 @@ async function draw(panels, range, cut) {
 
 function drawPanel({ title, unit, series }, { start, end }, [cutStart, cutEnd], charts) {
   const colorOf = (index) => charts.color(SERIES_COLORS[index % SERIES_COLORS.length]);
-  const names = series.slice(0, MAX_LEGEND_ENTRIES).map(({ name }) => name);
   const corner = /** @type {const} */ ({ frameAnchor: 'top-left', dx: 12 - PANEL_LAYOUT.marginLeft });
-  const legend = names.map((name, index) => {
-    const dx = corner.dx + names.slice(0, index).reduce((sum, { length }) => sum + 6 * length + 8, 0);
-    return Plot.text([name], { ...corner, dx, dy: -21, fontSize: 10, fill: colorOf(index) });
+  let rowWidth = 0;
+  let dy = -27;
+  const legend = series.map(({ name }, index) => {
+    const width = 6 * name.length + 8;
+    if (rowWidth + width > PANEL_LAYOUT.width - PANEL_LAYOUT.marginRight) {
+      rowWidth = 0;
+      dy += 12;
+    }
+    const dx = corner.dx + rowWidth;
+    rowWidth += width;
+    return Plot.text([name], { ...corner, dx, dy, fontSize: 10, fill: colorOf(index) });
   });
   return charts.renderChart(title, {
     ...PANEL_LAYOUT,
@@ -207,7 +213,7 @@ function drawPanel({ title, unit, series }, { start, end }, [cutStart, cutEnd], 
     marks: [
       Plot.rect([0], { x1: cutStart, x2: cutEnd, fill: charts.color('accent'), fillOpacity: 0.15 }),
       series.map(({ values }, index) => Plot.line(values, { stroke: colorOf(index) })),
-      Plot.text([title], { ...corner, dy: -38, fontWeight: 600 }),
+      Plot.text([title], { ...corner, dy: -44, fontWeight: 600 }),
       legend,
     ],
   });
