@@ -71,19 +71,20 @@ function formatHealthyCluster(results: Results): string {
   return `## A healthy cluster, beside NATS JetStream
 
 Five server processes and one Go client process share the machine. Peerster runs on Node.js ${NODE_VERSION}, as in the
-container image. The first workload has one publisher of 100-byte messages, one watcher on each server, and storage in
-memory. The other workloads change only what their names state. The 100 watchers are spread evenly over the servers, each
+container image. The first workload has one publisher of 100-byte messages in batches of 250, one watcher on each server,
+and storage in memory. The other workloads change only what their names state. The 100 watchers are spread evenly over the servers, each
 with its own connection. A run fails unless every watcher receives every message once, unchanged and in the order of its
 sender.
 
 **The results describe the steady state**, unless they name a new process. Node.js compiles its hot code during the first
 few hundred thousand messages, so a short run mostly measures the compiler. Both clusters stay up and take turns, because
 the speed of a shared machine drifts by a factor of two. In each turn, a cluster receives a burst of 20,000 messages
-(15,000 with five publishers, and 2,000 with large messages or 100 watchers). Each cluster first receives one burst of
+(15,000 with five publishers, 2,000 with large messages or 100 watchers, and 500 with one call at a time).
+Each cluster first receives one burst of
 ${FIRST_BURSTS} times that size, then warms up for ${WARM_UP_TURNS} turns, and is then measured for ${MEASURED_TURNS} turns. The
-workloads with bursts of 2,000 messages may not fully reach the steady state.
+workloads with bursts of 2,000 messages or fewer may not fully reach the steady state.
 
-**The acknowledgments differ.** In every workload except the one on disk, Peerster acknowledges a message when one node has
+**The acknowledgments differ.** In every workload except the two on disk, Peerster acknowledges a message when one node has
 it, whereas JetStream waits for three servers. Peerster's values are therefore never bold in those workloads.
 
 Each cell shows the median and the range of the turns. A ratio is Peerster ÷ JetStream within one turn. The better value
@@ -93,7 +94,8 @@ memory show one sample. The workloads run minutes apart, so compare values only 
 ${formatWorkloadTables(results)}
 
 - **Messages per second** counts a burst from its first publish call until the last watcher has the last message. Each
-  publisher keeps 1,000 messages in flight. The rate **in a new process** is that of the first burst.
+  publisher keeps four batches of 250 messages in flight. With **one call at a time**, the publisher instead sends one
+  message and waits for its acknowledgment before it sends the next message. The rate **in a new process** is that of the first burst.
 - **Server CPU per delivery** is the CPU time of all servers during a burst. A delivery is one message reaching one
   watcher.
 - **Median latency** is the time until a single message has reached all watchers, after a further warm-up with
@@ -104,7 +106,8 @@ ${formatWorkloadTables(results)}
 | | Peerster | JetStream |
 | --- | --- | --- |
 | Traffic between servers | Encrypted with a cluster key | Not encrypted |
-| Publishing | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
+| Publishing a batch | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
+| One call at a time | SendMessage | A synchronous publish call to the stream's leader |
 | Watching | WatchRumors | A pull consumer without acknowledgments, placed on the watcher's own server |
 | In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
 | On disk | \`--data\` with \`--sync=interval\` (the default is \`always\`) and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |

@@ -21,19 +21,20 @@ const README_ROWS = [
   { id: 'failures.relay.pause', label: 'Pause if the relay or leader is killed (ms)' },
   { id: 'failures.other.pause', label: 'Pause if another server is killed (ms)' },
   { id: 'failures.other.catch-up', label: 'Time for a killed server to restart and catch up (ms)' },
-  { id: 'jetstream.base.rate', label: '100-byte messages per second, in memory' },
-  { id: 'jetstream.base.first-rate', label: '100-byte messages per second, in memory, in a new process' },
-  { id: 'jetstream.disk.rate', label: '100-byte messages per second, on disk' },
+  { id: 'jetstream.base.rate', label: 'Messages per second, in memory, batches of 250' },
+  { id: 'jetstream.base.first-rate', label: 'Messages per second, in memory, batches of 250, new process' },
+  { id: 'jetstream.disk.rate', label: 'Messages per second, on disk, batches of 250' },
+  { id: 'jetstream.sequential.rate', label: 'Messages per second, on disk, one call at a time' },
   { id: 'jetstream.disk.latency', label: 'Latency of one message, on disk (ms)' },
 ];
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|failed))/;
 /** Matches the rows in which Peerster cannot win, because it waits for fewer acknowledgments than JetStream. */
-const UNREPLICATED_ROWS = /^jetstream\.(?!disk\.)/;
+const UNREPLICATED_ROWS = /^jetstream\.(?!(disk|sequential)\.)/;
 
 export function formatReadmeTable(results: Results): string {
   const rows = README_ROWS.map(({ id, label }) => [label, ...formatPair(results, id)]);
-  return formatMarkdownTable(['Median (range)', 'Peerster', 'JetStream'], rows);
+  return formatMarkdownTable(['100-byte messages: median (range)', 'Peerster', 'JetStream'], rows);
 }
 
 export function formatFailureTable(results: Results): string {

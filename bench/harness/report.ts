@@ -67,7 +67,7 @@ ${formatTable(guards, 'description')}
 proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result
 is \`invalid\` if the kernel dropped datagrams in every attempt because a receive buffer overflowed. The
 \`failures\` and \`jetstream\` benchmarks need Linux and Go 1.26 or later, install nats-server and the container image's
-Node.js version into \`.cache\`, and take about seven minutes each. They keep runs with dropped datagrams, because
+Node.js version into \`.cache\`, and take up to about ten minutes each. They keep runs with dropped datagrams, because
 recovery is part of their result. \`ARGS=--only=failures,jetstream\` reproduces the README's table.
 `;
   writeFileSync(PAGE_PATH, page);

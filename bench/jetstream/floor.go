@@ -11,8 +11,8 @@ import (
 )
 
 func startFloor() cluster {
-	if *onDisk || *publishers > 1 || *replicas > 1 || *fault != "" {
-		check(errors.New("-disk, -publishers, -replicas and -fault are not supported"))
+	if *onDisk || *publishers > 1 || *replicas > 1 || *sequential || *fault != "" {
+		check(errors.New("-disk, -publishers, -replicas, -sequential and -fault are not supported"))
 	}
 	addresses := freeAddresses(2 * serverCount)
 	c := &peersterCluster{apiAddresses: addresses[:serverCount]}

@@ -55,6 +55,7 @@ var (
 	publishers = flag.Int("publishers", 1, "number of servers that have a publisher")
 	watchers   = flag.Int("watchers", 1, "number of watchers on each server")
 	replicas   = flag.Uint("replicas", 1, "number of Peerster nodes that store a message before it is acknowledged")
+	sequential = flag.Bool("sequential", false, "publish one message per call, with one call in flight, instead of batches")
 	fault      = flag.String("fault", "", "fault to inject: leader, other, relay or freeze")
 )
 
@@ -169,10 +170,31 @@ func (w *workload) measureLatency(count int, pause time.Duration) map[string]flo
 	return map[string]float64{"latency": latencies[count/2].Seconds() * 1000}
 }
 
-// deliver publishes count messages, divided among the senders, and returns the time until all watchers have them.
+// deliver publishes count messages, and returns the time until all watchers have them.
 func (w *workload) deliver(count int) time.Duration {
 	w.pending.Add(int64(count * serverCount * *watchers))
 	start := time.Now()
+	if *sequential {
+		w.publishSequentially(count)
+	} else {
+		w.publishBatches(count)
+	}
+	return (<-w.delivered).Sub(start)
+}
+
+// publishSequentially publishes count messages at the first server, and waits for each acknowledgment before the next call.
+func (w *workload) publishSequentially(count int) {
+	// Without a deadline, the NATS client would apply setupRequestTimeout to each call.
+	ctx, cancel := context.WithTimeout(context.Background(), runTimeout)
+	defer cancel()
+	for _, payload := range w.nextPayloads(0, count) {
+		_, err := w.cluster.send(ctx, 0, payload)
+		check(err)
+	}
+}
+
+// publishBatches divides count messages among the concurrent senders, and waits for all acknowledgments.
+func (w *workload) publishBatches(count int) {
 	var senders sync.WaitGroup
 	for sender := range min(len(w.sent), count) {
 		share := (count + len(w.sent) - 1 - sender) / len(w.sent)
@@ -183,7 +205,6 @@ func (w *workload) deliver(count int) time.Duration {
 		})
 	}
 	senders.Wait()
-	return (<-w.delivered).Sub(start)
 }
 
 func (w *workload) nextPayloads(sender, count int) [][]byte {

@@ -49,6 +49,13 @@ export const WORKLOADS: readonly Workload[] = [
     burst: 20_000,
     isDetailed: true,
   },
+  {
+    name: 'sequential',
+    label: 'On disk, three acknowledgments, one call at a time',
+    // The wait for each acknowledgment limits this rate, so both systems must wait for the same number of servers.
+    flags: { disk: true, replicas: 3, sequential: true },
+    burst: 500,
+  },
   { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, burst: 2_000 },
   { name: 'publishers', label: 'Five publishers', flags: { publishers: 5 }, burst: 15_000 },
   { name: 'watchers', label: '100 watchers', flags: { watchers: 20 }, burst: 2_000 },
