@@ -4,7 +4,7 @@ import { formatNumber } from '../src/text/format.js';
 import {
   FAILURE_CHART_TITLE,
   formatFailureTable,
-  formatFloorTable,
+  formatThirdSystemTable,
   formatWorkloadTables,
 } from './harness/jetstream-report.js';
 import type { Results } from './harness/results.js';
@@ -116,7 +116,14 @@ Peerster is furthest behind with large messages. The likely cause is that it pay
 which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an unencrypted TCP connection.
 Loopback carries datagrams of that size, and so does an Ethernet path that allows IP fragments. On a path that drops IP
 fragments, Peerster [splits the packets itself](../reference/protocol.md#u-datagram-size), and pays for more datagrams
-than these results show.`;
+than these results show.
+
+### Large bundles
+
+In the workload with 4 kB messages, a second Peerster cluster runs in the same turns with \`--set=maxBundleBytes=65000\`.
+Loopback carries such datagrams without IP fragmentation, so the results do not predict the effect on a real network.
+
+${formatThirdSystemTable(results, 'large-bundles', 'Large bundles')}`;
 }
 
 function formatFloor(results: Results): string {
@@ -127,5 +134,5 @@ AES-GCM datagrams, and streams them to the watchers. It has no validation, membe
 The floor therefore estimates the cost of the platform, and the ratio shows what Peerster adds. All three systems run
 in the same turns with the same Go program.
 
-${formatFloorTable(results)}`;
+${formatThirdSystemTable(results, 'floor', 'Floor')}`;
 }

@@ -6,8 +6,8 @@ import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js'
 import { color } from '../../src/testbed/report/charts/theme.js';
 import { formatNumber } from '../../src/text/format.js';
 import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
-import { METRICS, WORKLOADS } from '../measurements/jetstream.js';
-import { SYSTEM_NAMES, SYSTEMS } from '../measurements/jetstream-driver.js';
+import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
+import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/jetstream-driver.js';
 import type { Distribution } from './distribution.js';
 import type { Results } from './results.js';
 
@@ -63,17 +63,22 @@ export function formatWorkloadTables(results: Results): string {
   return tables.join('\n\n');
 }
 
-/** Returns the table of the workload that all three systems run. */
-export function formatFloorTable(results: Results): string {
-  const rows = WORKLOADS.filter(({ hasFloor }) => hasFloor).flatMap(({ name }) =>
-    METRICS.filter((metric) => metric.name !== 'memory').map((metric) => [
-      formatMetric(metric),
-      ...[...SYSTEM_NAMES, 'floor', 'floor-ratio'].map((column) =>
-        formatRow(results, `jetstream.${name}.${metric.name}.${column}`),
-      ),
-    ]),
+/** Returns the table of the workload that `system` runs beside Peerster and JetStream. */
+export function formatThirdSystemTable(results: Results, system: System, heading: string): string {
+  const rows = WORKLOADS.filter(({ thirdSystem }) => thirdSystem === system).flatMap((workload) =>
+    metricsOf(workload)
+      .filter((metric) => metric.name !== 'memory')
+      .map((metric) => [
+        formatMetric(metric),
+        ...[...SYSTEM_NAMES, system, `${system}-ratio`].map((column) =>
+          formatRow(results, `jetstream.${workload.name}.${metric.name}.${column}`),
+        ),
+      ]),
   );
-  return formatMarkdownTable(['In memory', 'Peerster', 'JetStream', 'Floor', 'Peerster ÷ floor'], rows);
+  return formatMarkdownTable(
+    ['In memory', 'Peerster', 'JetStream', heading, `Peerster ÷ ${heading.toLowerCase()}`],
+    rows,
+  );
 }
 
 function formatMetric({ label, unit }: (typeof METRICS)[number]): string {

@@ -2,6 +2,7 @@
 // watching clients, and prints the metrics as JSON. bench/measurements/jetstream-driver.ts runs it. It requires Linux.
 //
 // A third system, the floor, is a minimal Node.js program that serves as a baseline (see floor.go).
+// The system large-bundles is Peerster with the highest value of the maxBundleBytes setting.
 //
 // The servers keep running while the program reads one command per line from its standard input, so that the caller can
 // let several clusters take turns. The program prints one line when the cluster is ready, and one for each command:
@@ -46,7 +47,7 @@ const (
 )
 
 var (
-	system     = flag.String("system", "", "system to measure: peerster, jetstream or floor")
+	system     = flag.String("system", "", "system to measure: peerster, large-bundles, jetstream or floor")
 	program    = flag.String("program", "", "path of peerster.cjs, nats-server or floor.js")
 	node       = flag.String("node", "node", "path of Node.js")
 	directory  = flag.String("directory", "", "empty directory for keys and data")
@@ -93,12 +94,14 @@ func main() {
 	switch *system {
 	case "peerster":
 		c = startPeerster()
+	case "large-bundles":
+		c = startPeerster("--set=maxBundleBytes=65000")
 	case "jetstream":
 		c = startJetStream()
 	case "floor":
 		c = startFloor()
 	default:
-		log.Fatalf("invalid -system value %q: must be peerster, jetstream or floor", *system)
+		log.Fatalf("invalid -system value %q: must be peerster, large-bundles, jetstream or floor", *system)
 	}
 	output := json.NewEncoder(os.Stdout)
 	if *fault == "" {

@@ -1,4 +1,4 @@
-// Runs Peerster nodes with a cluster key and the default settings.
+// Runs Peerster nodes with a cluster key.
 
 package main
 
@@ -22,7 +22,8 @@ type peersterCluster struct {
 	gossipAddresses []string
 }
 
-func startPeerster() cluster {
+// startPeerster starts nodes that have the default settings, unless extraFlags changes them.
+func startPeerster(extraFlags ...string) cluster {
 	key := filepath.Join(*directory, "cluster.key")
 	if output, err := exec.Command(*node, *program, "cluster-key", "create", key).CombinedOutput(); err != nil {
 		check(fmt.Errorf("cannot create a cluster key: %w: %s", err, output))
@@ -36,7 +37,7 @@ func startPeerster() cluster {
 			*program, "node", "--name=" + serverName(i), "--ui-port=" + port, "--gossip-addr=" + c.gossipAddresses[i],
 			"--cluster-key=" + key, "--output=none", "--log-level=error",
 		}
-		args = append(args, c.topologyFlags(i)...)
+		args = slices.Concat(args, c.topologyFlags(i), extraFlags)
 		if *onDisk {
 			// JetStream also acknowledges a message without waiting for a sync.
 			args = append(args, "--data="+filepath.Join(*directory, serverName(i)), "--sync=interval")

@@ -18,6 +18,7 @@ const DRIVER_PATH = resolve('.cache/go/bin/jetstream-bench');
 
 export const SYSTEMS = {
   peerster: { label: 'Peerster', program: PROGRAM_PATH },
+  'large-bundles': { label: 'large bundles', program: PROGRAM_PATH },
   jetstream: { label: 'JetStream', program: `${NATS_DIRECTORY}/nats-server` },
   floor: { label: 'the floor', program: workerPath('floor') },
 };

@@ -35,13 +35,13 @@ interface Workload {
   readonly burst: number;
   /** Set if the workload also measures the latency and the memory. */
   readonly isDetailed?: true;
-  /** Set if the floor also runs the workload. The floor supports one publisher and has no disk storage. */
-  readonly hasFloor?: true;
+  /** A system that also runs the workload. The floor supports one publisher and has no disk storage. */
+  readonly thirdSystem?: System;
 }
 
 /** Each workload differs from the first only in the factors that its label names. */
 export const WORKLOADS: readonly Workload[] = [
-  { name: 'base', label: 'In memory', flags: {}, burst: 20_000, isDetailed: true, hasFloor: true },
+  { name: 'base', label: 'In memory', flags: {}, burst: 20_000, isDetailed: true, thirdSystem: 'floor' },
   {
     name: 'disk',
     label: 'On disk, three acknowledgments',
@@ -56,7 +56,7 @@ export const WORKLOADS: readonly Workload[] = [
     flags: { disk: true, replicas: 3, sequential: true },
     burst: 500,
   },
-  { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, burst: 2_000 },
+  { name: 'large', label: '4 kB messages', flags: { bytes: 4_000 }, burst: 2_000, thirdSystem: 'large-bundles' },
   { name: 'publishers', label: 'Five publishers', flags: { publishers: 5 }, burst: 15_000 },
   { name: 'watchers', label: '100 watchers', flags: { watchers: 20 }, burst: 2_000 },
 ];
@@ -72,8 +72,13 @@ export const METRICS = [
 /** The results of one turn, by system. */
 type Turn = ReadonlyMap<System, Metrics>;
 
-function systemsOf({ hasFloor }: Workload): readonly System[] {
-  return hasFloor ? [...SYSTEM_NAMES, 'floor'] : SYSTEM_NAMES;
+function systemsOf({ thirdSystem }: Workload): readonly System[] {
+  return thirdSystem ? [...SYSTEM_NAMES, thirdSystem] : SYSTEM_NAMES;
+}
+
+/** Returns the metrics that a workload measures. */
+export function metricsOf({ isDetailed }: Workload): (typeof METRICS)[number][] {
+  return METRICS.filter(({ name }) => isDetailed || (name !== 'latency' && name !== 'memory'));
 }
 
 /** Starts the clusters of all remaining systems, and then measures them. */
@@ -117,8 +122,7 @@ function flattenTurns(turns: readonly Turn[], metric: string, name = metric): Me
 
 /** Returns the rows of a workload, each of which has one sample per turn. */
 function rowsOf(workload: Workload): Row[] {
-  const metrics = METRICS.filter(({ name }) => workload.isDetailed || (name !== 'latency' && name !== 'memory'));
-  return metrics.flatMap(({ name, label, unit, turns }) => {
+  return metricsOf(workload).flatMap(({ name, label, unit, turns }) => {
     const id = `jetstream.${workload.name}.${name}`;
     const description = `${workload.label}: ${label}`;
     const samplesOf = (round: Round, system: System): number[] =>
@@ -140,7 +144,7 @@ function rowsOf(workload: Workload): Row[] {
     });
     return [
       ratioRow('jetstream', 'ratio'),
-      ...(workload.hasFloor ? [ratioRow('floor', 'floor-ratio')] : []),
+      ...(workload.thirdSystem ? [ratioRow(workload.thirdSystem, `${workload.thirdSystem}-ratio`)] : []),
       ...systemsOf(workload).map(valueRow),
     ];
   });
