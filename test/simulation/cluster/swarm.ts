@@ -31,8 +31,8 @@ import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
 const HEAL_TIMEOUT_MS = 180_000;
-/** Time within which an overdue ID recovery must make progress, in milliseconds. */
-const MAX_RECOVERY_PAUSE_MS = 30_000;
+/** Time within which an overdue transfer must make progress, in milliseconds. */
+const MAX_TRANSFER_PAUSE_MS = 30_000;
 /** Maximum number of nodes that a run creates. */
 const MAX_NODES = 7;
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
@@ -513,6 +513,9 @@ class Swarm {
       oracle.listUndelivered(healedAt).length === 0 &&
       this.listWrongViews().length === 0;
     await this.waitUntil(hasConverged, 2_000);
+    await this.awaitSlowTransfer(hasConverged, () =>
+      this.reachability.active.reduce((sum, node) => sum + oracle.copyEntries(node).length, 0),
+    );
     if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
     for (const operation of this.workloads.listOwed()) report.fail(operation.property, operation.describe());
     for (const problem of this.listWrongViews()) report.fail('membership', problem);
@@ -535,6 +538,8 @@ class Swarm {
       for (const node of active) this.diskOf(node).freeSpace();
       await this.waitUntil(() => active.every((node) => this.network.logDisks?.of(node)?.full === undefined), 100);
     }
+    // The chunks that a canceled download has requested stay in the send queues until they are delivered.
+    if (workloads.cancelCompetingDownloads()) await this.wait(HEAL_TIMEOUT_MS);
     workloads.requireSuccess();
     for (const start of [
       (node: number) => workloads.sendPrivateMessage(node),
@@ -585,7 +590,12 @@ class Swarm {
       network.control(node)?.command((core) => core.checkStartup(() => true));
       const findProblem = (): string | undefined => findReadinessProblem(network.node(node));
       await this.waitUntil(() => findProblem() === undefined, 100);
-      if (this.features.has('small queues')) await this.awaitIdRecovery(node);
+      // In the course mode, a node needs all its earlier rumors to become ready.
+      const core = network.node(node);
+      await this.awaitSlowTransfer(
+        () => core.isSettled,
+        () => core.nextId(core.name) - 1,
+      );
       if (findProblem() !== undefined) report.fail('replacement', `n${node} is not ready: ${findProblem()}`);
       // The only seed and a node without membership are ready without the history.
       if (!this.features.has('membership') || this.mustReturn(node)) await this.checkConvergence();
@@ -602,15 +612,15 @@ class Swarm {
   }
 
   /**
-   * Waits while a node in the course mode keeps receiving its earlier rumors, all of which it needs to become ready. A
-   * message that overflows a small queue needs several transmissions, so the transfer can exceed `HEAL_TIMEOUT_MS`.
+   * In a run with small queues, waits for an unfinished transfer as long as messages keep arriving. A message that
+   * overflows a small queue needs several transmissions, so the transfer can exceed `HEAL_TIMEOUT_MS`.
    */
-  private async awaitIdRecovery(node: number): Promise<void> {
-    const core = this.network.node(node);
-    let nextId = 1;
-    while (!core.isSettled && core.nextId(core.name) > nextId) {
-      nextId = core.nextId(core.name);
-      await this.wait(MAX_RECOVERY_PAUSE_MS);
+  private async awaitSlowTransfer(isDone: () => boolean, countMessages: () => number): Promise<void> {
+    if (!this.features.has('small queues')) return;
+    let count = 0;
+    while (!isDone() && countMessages() > count) {
+      count = countMessages();
+      await this.wait(MAX_TRANSFER_PAUSE_MS);
     }
   }
 

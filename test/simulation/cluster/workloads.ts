@@ -56,6 +56,14 @@ export class Workloads {
     this.isStrict = true;
   }
 
+  /** Cancels the running downloads if the path does not support concurrent downloads. Returns whether there were any. */
+  cancelCompetingDownloads(): boolean {
+    const running = this.isPathSlow ? this.downloads.filter(({ state }) => state === 'running') : [];
+    for (const node of this.reachability.active)
+      for (const { spec } of running) this.network.act(node, ({ files }) => files.cancel(spec.metahash));
+    return running.length > 0;
+  }
+
   /** Sends one private message as SendMessage does, which first discovers a route if necessary. */
   sendPrivateMessage(node: number): void {
     const { network, oracle } = this;
@@ -201,14 +209,15 @@ export class Workloads {
     return [...this.pending].filter((each) => this.reachability.isFaultlessSince(each.startedAt) && !each.isExempt?.());
   }
 
-  /**
-   * Returns whether a download waits or has timed out behind other downloads on a path that is not supported. Each chunk
-   * overflows a small queue, and jitter delays its retransmissions by seconds.
-   */
+  /** Whether each chunk overflows a small queue, and jitter delays its retransmissions by seconds. */
+  private get isPathSlow(): boolean {
+    return this.features.has('small queues') && this.features.has('jitter');
+  }
+
+  /** Returns whether a download waits or has timed out behind other downloads on a path that is not supported. */
   private isStarved(download: Download): boolean {
-    const isPathSlow = this.features.has('small queues') && this.features.has('jitter');
     const isWaiting = download.state === 'running' || download.error?.code === 'SOURCES_UNRESPONSIVE';
-    return isPathSlow && isWaiting && this.contended.has(download);
+    return this.isPathSlow && isWaiting && this.contended.has(download);
   }
 
   private add(property: Property, checks: Pick<Operation, 'poll' | 'isExempt' | 'describe'>): void {
