@@ -22,24 +22,30 @@ export function ensureDurableDirectory(path: string, mode?: number): void {
   const missing: string[] = [];
   for (let each = path; !existsSync(each) && each !== dirname(each); each = dirname(each)) missing.push(each);
   ensureDirectory(path, mode);
-  for (const created of missing) syncDirectorySync(dirname(created));
+  for (const created of missing) syncDirectoryIfSupported(dirname(created));
+}
+
+/** Makes the names in a directory durable. Does nothing on Windows, which neither supports nor requires this. */
+export function syncDirectorySync(directory: string): void {
+  if (process.platform === 'win32') return;
+  const fd = openSync(directory, 'r');
+  try {
+    fsyncSync(fd);
+  } finally {
+    closeSync(fd);
+  }
 }
 
 /**
- * Makes the names in a directory durable. Skips a directory that cannot be synced: on
- * Windows, without read permission (EACCES), or on a file system that does not support the operation (EINVAL).
+ * Like `syncDirectorySync`, but skips a directory without read permission (EACCES) or on a file system that cannot sync
+ * directories (EINVAL). Users may keep keys and reports in such directories, but not a log.
  */
-export function syncDirectorySync(directory: string): void {
-  if (process.platform === 'win32') return;
-  let fd: number | undefined;
+export function syncDirectoryIfSupported(directory: string): void {
   try {
-    fd = openSync(directory, 'r');
-    fsyncSync(fd);
+    syncDirectorySync(directory);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'EACCES' && code !== 'EINVAL') throw error;
-  } finally {
-    if (fd !== undefined) closeSync(fd);
   }
 }
 

@@ -18,7 +18,7 @@ import {
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
-import { ensureDurableDirectory, syncDirectorySync } from './ensure-directory.js';
+import { ensureDurableDirectory, syncDirectoryIfSupported } from './ensure-directory.js';
 
 let hostId: string | undefined;
 /**
@@ -165,6 +165,6 @@ function withPartial<T>(path: string, contents: Contents, mode: number, finish: 
   } finally {
     rmSync(partial, { force: true });
   }
-  syncDirectorySync(dirname(path));
+  syncDirectoryIfSupported(dirname(path));
   return result;
 }

@@ -80,6 +80,15 @@ describe('durable names', () => {
     expect(await listUnsynced((path) => createFile(path, 'key'))).toEqual([]);
   });
 
+  test('a log and a backup are refused on a file system that cannot sync directories', async () => {
+    const directory = await makeDataDirectory();
+    replaceSync((fd) => {
+      if (fstatSync(fd).isDirectory()) throw Object.assign(new Error('EINVAL'), { code: 'EINVAL' });
+    });
+    expect(() => openLogDirectory(newDirectory())).toThrow('EINVAL');
+    expect(() => writeBackup(directory, join(newDirectory(), 'backup'))).toThrow('EINVAL');
+  });
+
   test('createFile reports a failed sync, unless the file system cannot sync directories', () => {
     const createWith = (code: string): boolean => {
       replaceSync((fd) => {

@@ -70,6 +70,8 @@ function writeVersionFile(dataDirectory: string): void {
   const path = join(dataDirectory, VERSION_FILE);
   try {
     ensureDurableDirectory(dataDirectory);
+    // Reject a file system that cannot sync directories now, instead of at the first message.
+    syncDirectorySync(dataDirectory);
     removeAbandonedFiles(dataDirectory);
     replaceFile(path, `${DATA_FORMAT_VERSION}\n`);
   } catch (error) {
