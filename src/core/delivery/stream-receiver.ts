@@ -157,12 +157,9 @@ export class StreamReceiver {
     return true;
   }
 
-  /**
-   * Returns whether a neighbor replaces the current supplier. If the supplier loses its role after a full trial, its
-   * rate is recorded for later challenges.
-   */
+  /** Returns whether a neighbor replaces the current supplier, and records a rate that was measured for the decision. */
   private challenge(current: Supplier, challenger: Peer, nextId: number, isOnDisk: boolean): boolean {
-    const { context, peers } = this.parts;
+    const { peers } = this.parts;
     // Any host can claim to have an origin's rumors, so such a claim must not exclude a trusted neighbor.
     if (peers.isTrusted(challenger) && !peers.isTrusted(current.peer)) return true;
     // A supplier that has stopped delivering must not block the origin.
@@ -170,22 +167,30 @@ export class StreamReceiver {
 
     // The disk reader takes over regardless of rates, so that only one neighbor reads its whole log.
     const isDiskReader = isOnDisk && challenger === this.diskReader;
-    const elapsedMs = context.now - current.since;
+    const rate = this.measureTrialRate(current, challenger, nextId);
+    // Without a rate to compare, no other neighbor has a reason to take over.
+    if (rate === undefined) return isDiskReader;
+    // An earlier supplier returns only if it was twice as fast, so that similar neighbors do not alternate.
+    const mayBeFaster = (current.rates.get(challenger) ?? Number.POSITIVE_INFINITY) >= 2 * rate;
+    if (!mayBeFaster && !isDiskReader) return false;
+    current.rates.set(current.peer, rate);
+    return true;
+  }
+
+  /** Returns the supplier's rate in IDs per millisecond, or undefined if it is too early or too late for a comparison. */
+  private measureTrialRate(current: Supplier, challenger: Peer, nextId: number): number | undefined {
+    const elapsedMs = this.parts.context.now - current.since;
     const trialMs = Math.max(
       MIN_TRIAL_MS,
       2 * this.probeTimeoutOf(current.peer),
       MIN_TRIAL_TIMEOUTS * this.probeTimeoutOf(challenger),
     );
     // The supplier has not had enough time to show its rate.
-    if (elapsedMs < trialMs) return isDiskReader;
+    if (elapsedMs < trialMs) return undefined;
     const rate = (nextId - current.firstId) / elapsedMs;
     // The transfer will end too soon to make up for another slow start.
-    if (current.end - nextId < rate * MIN_REMAINING_TRIALS * trialMs) return isDiskReader;
-    // An earlier supplier returns only if it was twice as fast, so that similar neighbors do not alternate.
-    const mayBeFaster = (current.rates.get(challenger) ?? Number.POSITIVE_INFINITY) >= 2 * rate;
-    if (!mayBeFaster && !isDiskReader) return false;
-    current.rates.set(current.peer, rate);
-    return true;
+    if (current.end - nextId < rate * MIN_REMAINING_TRIALS * trialMs) return undefined;
+    return rate;
   }
 
   private get hasDiskReader(): boolean {

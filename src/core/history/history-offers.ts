@@ -15,7 +15,10 @@ export interface Offer extends HistoryRange {
   readonly epoch: string | undefined;
 }
 
-/** The latest offer of each trusted neighbor, for the origins that a node has waited for. */
+/**
+ * The latest offer of each trusted neighbor, for every origin with an open wait and for `LIMITS.historyWaits` other
+ * origins. An earlier epoch that a wait depends on counts among the other origins, because each round queries it again.
+ */
 export class HistoryOffers {
   private readonly byOrigin = new Map<string, readonly Offer[]>();
 

@@ -237,25 +237,20 @@ export class RumorQueue {
     }
     const next = [...this.waiting].filter(([, { position }]) => order.isDueSoon(position));
     for (const [origin, { from, to, position }] of next.sort(([, a], [, b]) => a.position - b.position)) {
+      if (this.cursors.size >= MAX_CURSORS) return;
       const isDue = order.isDue(position);
       const isFresh = position < 0 && to - from <= MAX_SHORT_RANGE_IDS;
       // Cursors that are not due yet must not keep out a range that can be sent now.
       const reservedBytes = isDue ? 0 : laterBytes;
       const hasRoom = isFresh ? freshRoom > 0 : room > reservedBytes;
-      if (!this.mayOpen(to - from, isDue, hasRoom)) continue;
+      // A long range that is due needs no room, because several neighbors would each read their whole log if they
+      // divided interleaved origins among them.
+      const needsRoom = !isDue || to - from < MIN_LONG_HISTORY_IDS;
+      if (needsRoom && !hasRoom) continue;
       const share = this.estimateShare(this.open(origin, from), window);
       if (isFresh) freshRoom -= share;
       else room -= share;
     }
-  }
-
-  /** Returns whether a waiting range of `idCount` IDs may get a cursor. */
-  private mayOpen(idCount: number, isDue: boolean, hasRoom: boolean): boolean {
-    if (this.cursors.size >= MAX_CURSORS) return false;
-    // A long range that is due needs no room, because several neighbors would each read their whole log if they divided
-    // interleaved origins among them.
-    if (isDue && idCount >= MIN_LONG_HISTORY_IDS) return true;
-    return hasRoom;
   }
 
   /** Estimates a cursor's unsent bytes, up to one window, so that one long origin does not keep the others waiting. */
