@@ -7,7 +7,7 @@ const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const findAll = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, group = '']) => group);
 
 // `unrelated` lists the names that belong to the standard library or to the generated code of peerster.v1, and
-// `Next`, because the text below the table declares reading a watch stable.
+// `Next` and `RPC`, which the text below the table declares stable.
 test.each([
   { language: 'python', column: 2, unrelated: ['append', 'text', 'uniform', 'values'] },
   {
