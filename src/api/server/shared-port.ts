@@ -103,6 +103,9 @@ export class SharedPort {
   }
 
   private onSecured(socket: TLSSocket): void {
+    // A connection that the client has already reset has no address, so the connection limit would count it twice and
+    // evict another connection. Closing it inside OpenSSL's handshake callback can crash Node.js.
+    if (socket.remoteAddress === undefined) return void setImmediate(() => socket.destroy());
     const raw = this.handshakes.get(connectionKey(socket));
     if (raw !== undefined) this.decide(raw);
     this.dispatch(socket, socket.alpnProtocol === 'h2');

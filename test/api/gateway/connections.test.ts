@@ -4,10 +4,15 @@ import { connect as connectHttp2, createServer as createHttp2Server } from 'node
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as wait } from 'node:timers/promises';
+import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { enforceIdleTimeout, serveWeb } from '../../../src/api/gateway/web-server.js';
 import { ConnectionLimit } from '../../../src/api/server/connection-limit.js';
 import { SharedPort } from '../../../src/api/server/shared-port.js';
+import { ensureCertificates } from '../../../src/api/tls/certificate-authority.js';
+import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
+import { createSecureServer } from '../../../src/api/tls/secure-server.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { call, exchangeRaw, startWebServer } from './test-web-server.js';
 
 /** The HTTP/2 connection preface, followed by an empty SETTINGS frame. */
@@ -82,6 +87,34 @@ test('a client that stops reading a stream does not prevent the server from clos
   socket.on('error', () => {}).resume();
   await ended;
 });
+
+// Other systems discard the end of the handshake when the reset arrives.
+test.runIf(process.platform === 'linux')(
+  'a connection that is reset as its TLS handshake ends is not dispatched',
+  { tags: ['slow'] },
+  async () => {
+    const directory = new CertificateDirectory(newDirectory());
+    await ensureCertificates(directory);
+    const secure = createSecureServer(directory, () => true);
+    const dispatched: Socket[] = [];
+    const grpc = createServer((socket) => dispatched.push(socket.resume())).listen(0, '127.0.0.1');
+    await once(grpc, 'listening');
+    const shared = new SharedPort({
+      listeners: [grpc],
+      connections: new ConnectionLimit({ max: 1, spare: 1 }),
+      secure,
+    });
+    onTestFinished(() => {
+      shared.close();
+      grpc.close();
+    });
+    const socket = connect({ port: (grpc.address() as AddressInfo).port, host: '127.0.0.1', noDelay: true });
+    await once(socket, 'connect');
+    connectTls({ socket, rejectUnauthorized: false }, () => setImmediate(() => socket.resetAndDestroy()));
+    await new Promise((resolve) => secure.once('secureConnection', (secured) => secured.once('close', resolve)));
+    expect(dispatched).toHaveLength(0);
+  },
+);
 
 test('the server evicts idle connections at the connection limit, even if their protocol has not been detected yet', async () => {
   const http = createHttpServer((_, response) => response.end('from HTTP'));
