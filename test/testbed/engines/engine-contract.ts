@@ -80,6 +80,19 @@ export function testEngineContract(open: OpenEngine): void {
     expect(await eventuallyReceives(engine, 1, 'n0', 2)).toBe(true);
   });
 
+  test.each(['unlink', 'remove'])('the datagrams that a paused node has buffered do not undo %s', async (command) => {
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
+    await engine.publish(0, 'before');
+    expect(await eventuallyConverges(engine)).toBe(true);
+    await engine.pause(1);
+    await engine.publish(0, 'buffered');
+    await advance(engine, 300);
+    await (command === 'unlink' ? engine.unlink(0, 1) : engine.remove(0));
+    await engine.resume(1);
+    await advance(engine, 300);
+    expect([...engine.neighbors(1)]).toEqual([]);
+  });
+
   test('the engine rejects invalid link changes and reports valid changes to observers', async () => {
     const engine = await openTestEngine(open);
     const changes: string[] = [];

@@ -205,7 +205,7 @@ export abstract class Simulator implements Outbox {
     for (let event = this.queue.take(this.now); event !== undefined; event = this.queue.take(this.now)) {
       if (typeof event === 'number') this.wakeIfDue(event);
       else if (typeof event === 'function') event();
-      else if (event.cuts === this.links.cutsOf(event.from, event.to)) this.arrive(event);
+      else this.arrive(event);
       if (this.work >= lastEvent) return;
     }
     this.isInterrupted = false;
@@ -216,6 +216,9 @@ export abstract class Simulator implements Outbox {
    */
   protected arrive(arrival: DatagramInTransit): void {
     const { to, from, datagram, sent, content, bytes } = arrival;
+    // A cut also drops the datagrams that a paused node has buffered. Otherwise the node would discover their sender
+    // again when it resumes, and so restore the link.
+    if (arrival.cuts !== this.links.cutsOf(from, to)) return;
     const node = this.nodes.at(to);
     if (node.state === 'paused' && (node.deferred ??= new DeferredInputs()).datagrams.length < MAX_BUFFERED_DATAGRAMS)
       node.deferred.datagrams.push(arrival);
