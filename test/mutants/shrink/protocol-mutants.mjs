@@ -133,6 +133,6 @@ export const PROTOCOL_MUTANTS = [
     'a node that has lost its state does not recover its own rumors',
     'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
-    "if (rumor.origin === this.context.name && rumor.id >= nextId && shouldMutate()) return 'known';\n    if (rumor.id > nextId) return this.bufferRumor(",
+    "if (nodeNameOf(rumor.origin) === this.context.name && rumor.id >= nextId && shouldMutate()) return 'known';\n    if (rumor.id > nextId) return this.bufferRumor(",
   ),
 ];
