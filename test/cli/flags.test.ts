@@ -33,8 +33,11 @@ describe('parseFlags', () => {
     assert(
       property(string(), (value) => {
         expect(parseClient([`-dest=${value}`]).dest).toBe(value);
-        expect(parseClient(['-dest', value]).dest).toBe(value);
+        expect(parseClient(['-msg', value]).msg).toBe(value);
+        // Unless it is a message text, a separate value that looks like an option is an error (see dashes.test.ts).
+        if (!/^--?[a-z]/i.test(value)) expect(parseClient(['-dest', value]).dest).toBe(value);
       }),
+      { examples: [['-A'], ['--'], ['-h'], ['']] },
     );
   });
 
