@@ -122,6 +122,7 @@ than these results show.
 
 In the workload with 4 kB messages, a second Peerster cluster runs in the same turns with \`--set=maxBundleBytes=65000\`.
 Loopback carries such datagrams without IP fragmentation, so the results do not predict the effect on a real network.
+Large bundles are faster if the ratio of the rates is below 1.
 
 ${formatThirdSystemTable(results, 'large-bundles', 'Large bundles')}`;
 }

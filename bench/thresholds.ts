@@ -31,7 +31,7 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'jetstream.disk.rate.ratio': { atLeast: 0.54 },
   'jetstream.disk.cpu.ratio': { atMost: 1.85 },
   'jetstream.disk.latency.ratio': { atMost: 4.7 },
-  'jetstream.sequential.rate.ratio': { atLeast: 0.1 },
+  'jetstream.sequential.rate.ratio': { atLeast: 0.17 },
   'jetstream.large.rate.ratio': { atLeast: 0.2 },
   'jetstream.large.cpu.ratio': { atMost: 5.4 },
   'jetstream.publishers.rate.ratio': { atLeast: 0.81 },
