@@ -55,9 +55,10 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'gossip.mongering.ratio': { atMost: 3 },
   'gossip.plain.ratio': { atMost: 6 },
 
-  'send.memory.ratio': { atMost: 1.8 },
-  'send.disk.ratio': { atMost: 2.2 },
-  'send.tls.ratio': { atMost: 2 },
+  // The medians of these ratios vary from about 1.8 to 2.2 between runs.
+  'send.memory.ratio': { atMost: 2.6 },
+  'send.disk.ratio': { atMost: 2.6 },
+  'send.tls.ratio': { atMost: 2.6 },
   'batch.memory.ratio': { atLeast: 20 },
   'batch.disk.ratio': { atLeast: 20 },
   'watch.live.ratio': { atLeast: 0.4 },
