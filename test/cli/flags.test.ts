@@ -1,7 +1,7 @@
 // Tests the Go-style flag syntax and the flags of `peerster node` and `peerster client`.
 
 import { resolve } from 'node:path';
-import { assert, property, string } from 'fast-check';
+import { assert, pre, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   BAD_FLAG_COMBINATION_MESSAGE,
@@ -35,7 +35,8 @@ describe('parseFlags', () => {
         expect(parseClient([`-dest=${value}`]).dest).toBe(value);
         expect(parseClient(['-msg', value]).msg).toBe(value);
         // Unless it is a message text, a separate value that looks like an option is an error (see dashes.test.ts).
-        if (!/^--?[a-z]/i.test(value)) expect(parseClient(['-dest', value]).dest).toBe(value);
+        pre(!/^--?[a-z]/i.test(value));
+        expect(parseClient(['-dest', value]).dest).toBe(value);
       }),
       { examples: [['-A'], ['--'], ['-h'], ['']] },
     );
