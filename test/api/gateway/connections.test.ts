@@ -12,6 +12,7 @@ import { SharedPort } from '../../../src/api/server/shared-port.js';
 import { ensureCertificates } from '../../../src/api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import { createSecureServer } from '../../../src/api/tls/secure-server.js';
+import { requires } from '../../support/requires.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { call, exchangeRaw, startWebServer } from './test-web-server.js';
 
@@ -89,32 +90,31 @@ test('a client that stops reading a stream does not prevent the server from clos
 });
 
 // Other systems discard the end of the handshake when the reset arrives.
-test.runIf(process.platform === 'linux')(
-  'a connection that is reset as its TLS handshake ends is not dispatched',
-  { tags: ['slow'] },
-  async () => {
-    const directory = new CertificateDirectory(newDirectory());
-    await ensureCertificates(directory);
-    const secure = createSecureServer(directory, () => true);
-    const dispatched: Socket[] = [];
-    const grpc = createServer((socket) => dispatched.push(socket.resume())).listen(0, '127.0.0.1');
-    await once(grpc, 'listening');
-    const shared = new SharedPort({
-      listeners: [grpc],
-      connections: new ConnectionLimit({ max: 1, spare: 1 }),
-      secure,
-    });
-    onTestFinished(() => {
-      shared.close();
-      grpc.close();
-    });
-    const socket = connect({ port: (grpc.address() as AddressInfo).port, host: '127.0.0.1', noDelay: true });
-    await once(socket, 'connect');
-    connectTls({ socket, rejectUnauthorized: false }, () => setImmediate(() => socket.resetAndDestroy()));
-    await new Promise((resolve) => secure.once('secureConnection', (secured) => secured.once('close', resolve)));
-    expect(dispatched).toHaveLength(0);
-  },
-);
+test('a connection that is reset as its TLS handshake ends is not dispatched', {
+  ...requires('linux'),
+  tags: ['slow'],
+}, async () => {
+  const directory = new CertificateDirectory(newDirectory());
+  await ensureCertificates(directory);
+  const secure = createSecureServer(directory, () => true);
+  const dispatched: Socket[] = [];
+  const grpc = createServer((socket) => dispatched.push(socket.resume())).listen(0, '127.0.0.1');
+  await once(grpc, 'listening');
+  const shared = new SharedPort({
+    listeners: [grpc],
+    connections: new ConnectionLimit({ max: 1, spare: 1 }),
+    secure,
+  });
+  onTestFinished(() => {
+    shared.close();
+    grpc.close();
+  });
+  const socket = connect({ port: (grpc.address() as AddressInfo).port, host: '127.0.0.1', noDelay: true });
+  await once(socket, 'connect');
+  connectTls({ socket, rejectUnauthorized: false }, () => setImmediate(() => socket.resetAndDestroy()));
+  await new Promise((resolve) => secure.once('secureConnection', (secured) => secured.once('close', resolve)));
+  expect(dispatched).toHaveLength(0);
+});
 
 test('the server evicts idle connections at the connection limit, even if their protocol has not been detected yet', async () => {
   const http = createHttpServer((_, response) => response.end('from HTTP'));
