@@ -34,11 +34,11 @@ describe('parseFlags', () => {
       property(string(), (value) => {
         expect(parseClient([`-dest=${value}`]).dest).toBe(value);
         expect(parseClient(['-msg', value]).msg).toBe(value);
-        // Unless it is a message text, a separate value that looks like an option is an error (see dashes.test.ts).
-        pre(!/^--?[a-z]/i.test(value));
+        // The parser rejects `-dest -A` because `-A` looks like an option. dashes.test.ts covers that error.
+        pre(!/^--?[a-z][\w-]*(=|$)/i.test(value));
         expect(parseClient(['-dest', value]).dest).toBe(value);
       }),
-      { examples: [['-A'], ['--'], ['-h'], ['']] },
+      { examples: [['-A'], ['--'], ['-h'], ['-a b'], ['']] },
     );
   });
 
