@@ -55,7 +55,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'gossip.mongering.ratio': { atMost: 3 },
   'gossip.plain.ratio': { atMost: 6 },
 
-  // The medians of these ratios vary from about 1.8 to 2.2 between runs.
+  // SendMessage takes 1.8 to 2.2 times the CPU time of a gRPC echo, depending on the run. The three `send` guards
+  // leave room for this noise.
   'send.memory.ratio': { atMost: 2.6 },
   'send.disk.ratio': { atMost: 2.6 },
   'send.tls.ratio': { atMost: 2.6 },

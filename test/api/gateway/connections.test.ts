@@ -89,7 +89,7 @@ test('a client that stops reading a stream does not prevent the server from clos
   await ended;
 });
 
-// Other systems discard the end of the handshake when the reset arrives.
+// Systems other than Linux may discard the end of the handshake when the reset arrives.
 test('a connection that is reset as its TLS handshake ends is not dispatched', {
   ...requires('linux'),
   tags: ['slow'],
