@@ -7,16 +7,8 @@
 // Only the outermost packet of a datagram can be an envelope, so decoding never recurses.
 
 import { CLUSTER_NAME_PATTERN, CLUSTER_PROTOCOL_VERSION } from '../core/protocol/cluster.js';
-import {
-  bytesFieldSize,
-  ProtobufReader,
-  uintFieldSize,
-  WireType,
-  writeBytesField,
-  writeTextField,
-  writeUintField,
-} from './protobuf.js';
-import { allocateDatagram } from './slab.js';
+import { bytesFieldSize, ProtobufReader, uintFieldSize, WireType, writeTextField, writeUintField } from './protobuf.js';
+import { allocateDatagram, prependSpace } from './slab.js';
 
 /** The GossipPacket field numbers of an envelope. */
 export const ENVELOPE_FIELD_NUMBERS = { cluster: 14, packet: 15, version: 32 } as const;
@@ -74,11 +66,14 @@ export function withoutEnvelope(datagram: Uint8Array): Uint8Array {
   return envelope === undefined ? datagram : datagram.subarray(envelope.start, envelope.end);
 }
 
-/** Returns the datagram that carries an encoded packet in `cluster`. In the course mode, this is the packet itself. */
+/**
+ * Returns the datagram that carries an encoded packet in `cluster`. In the course mode, this is the packet itself. The
+ * datagram may share memory with the packet in any mode.
+ */
 export function withEnvelope(packet: Uint8Array, cluster: string | undefined): Uint8Array {
   if (cluster === undefined) return packet;
-  const datagram = allocateDatagram(sizeWithEnvelope(packet.length, cluster));
-  writeBytesField(datagram, writeTextField(datagram, 0, CLUSTER_TAG, cluster), PACKET_TAG, packet);
+  const datagram = prependSpace(packet, sizeWithEnvelope(packet.length, cluster) - packet.length);
+  writeUintField(datagram, writeTextField(datagram, 0, CLUSTER_TAG, cluster), PACKET_TAG, packet.length);
   return datagram;
 }
 

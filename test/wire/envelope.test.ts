@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { MAX_CLUSTER_NAME_BYTES } from '../../src/core/protocol/cluster.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Capability, rumor } from '../../src/core/protocol/packet.js';
@@ -8,7 +9,7 @@ import { createClusterWarner } from '../../src/node/logging/cluster-warnings.js'
 import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { datagramOverheadBytes, Endpoint } from '../../src/wire/endpoint.js';
-import { createVersionNotice, withEnvelope, withoutEnvelope } from '../../src/wire/envelope.js';
+import { createVersionNotice, readEnvelope, withEnvelope, withoutEnvelope } from '../../src/wire/envelope.js';
 import { explain } from '../../src/wire/explain.js';
 import { formatExplanation } from '../../src/wire/explain-text.js';
 import { type Fragment, splitPacket } from '../../src/wire/fragments.js';
@@ -191,4 +192,18 @@ describe('the cluster envelope', () => {
   test('an envelope is not a JSON packet', () => {
     expect(parseJsonPacket(RED)).toBeUndefined();
   });
+});
+
+test('withEnvelope does not copy a large packet that has just been encoded, even with the longest cluster name', () => {
+  const packet = encode(rumor('S', 1, 'x'.repeat(20_000)), 'course');
+  expect(withEnvelope(packet, 'a'.repeat(MAX_CLUSTER_NAME_BYTES)).buffer).toBe(packet.buffer);
+});
+
+test.each([10, 3_000, 20_000])('withEnvelope leaves earlier envelopes of a %i-byte message intact', (length) => {
+  const packet = encode(rumor('S', 1, 'x'.repeat(length)), 'course');
+  const original = packet.slice();
+  const clusters = ['a'.repeat(MAX_CLUSTER_NAME_BYTES), 'red', 'blue'];
+  const datagrams = clusters.map((cluster) => withEnvelope(packet, cluster));
+  expect(datagrams.map((datagram) => readEnvelope(datagram)?.cluster)).toEqual(clusters);
+  for (const datagram of datagrams) expect(withoutEnvelope(datagram)).toEqual(original);
 });
