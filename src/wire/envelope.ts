@@ -73,6 +73,7 @@ export function withoutEnvelope(datagram: Uint8Array): Uint8Array {
 export function withEnvelope(packet: Uint8Array, cluster: string | undefined): Uint8Array {
   if (cluster === undefined) return packet;
   const datagram = prependSpace(packet, sizeWithEnvelope(packet.length, cluster) - packet.length);
+  // The packet is already in place, so its field needs only the tag and the length.
   writeUintField(datagram, writeTextField(datagram, 0, CLUSTER_TAG, cluster), PACKET_TAG, packet.length);
   return datagram;
 }

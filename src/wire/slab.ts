@@ -32,10 +32,11 @@ export function allocateDatagram(size: number): Uint8Array {
 }
 
 /**
- * Returns a datagram that consists of `headerBytes` zero bytes followed by `body`, and may share memory with `body`.
+ * Returns `body` preceded by `headerBytes` bytes of space for a header.
  *
- * A large body that has just been allocated is extended into its headroom, as by `skb_push` in Linux. Allocating each
- * datagram twice would cost the source of a download about 20% more CPU time.
+ * If `body` is the most recently allocated large datagram, it is extended into its headroom, as by `skb_push` in Linux.
+ * The headroom is used at most once, so an earlier result is never overwritten. Any other body is copied. Copying every
+ * datagram would cost the source of a download about 20% more CPU time.
  */
 export function prependSpace(body: Uint8Array, headerBytes: number): Uint8Array {
   if (body === datagramWithHeadroom && headerBytes <= HEADROOM_BYTES) {
