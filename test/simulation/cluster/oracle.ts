@@ -416,7 +416,8 @@ export class Oracle {
   private onEvicted(node: number, { message, isOwn, at }: Entry): void {
     const isOnlyCopy = message !== undefined && isOwn && message.receivedAt.size === 1;
     const isSkipped = isOnlyCopy && this.allLogs.some((log) => log.node !== node && hasPassed(log, message));
-    this.retention.onDeleted(node, at, isOnlyCopy && !isSkipped);
+    // A neighbor that has the earlier rumor with a reused ID acknowledges that ID without receiving the new message.
+    this.retention.onDeleted(node, at, isOnlyCopy && !isSkipped && !this.idReuse.isReused(message));
     if (!isOnlyCopy) return;
     this.evictions.push({ message, publisher: node, at: this.network.now });
   }
