@@ -149,6 +149,45 @@ describe('Backlog', () => {
     expect(harness.wait(200).log).toHaveLength(20);
   });
 
+  describe('with a pinned log that refuses all rumors', () => {
+    const rumors = (origin: string) => texts(200).map((text, at) => rumorOrRoute(origin, at + 1, text));
+    const report = (isRefused: boolean, origin = 'Me', nextId = 1): Packet => ({
+      kind: 'checkpointReport',
+      number: 1,
+      entries: [{ origin, nextId, ranges: [], isRefused }],
+    });
+
+    /** Returns a node with a limit of 20 entries whose log has 60 entries. Its neighbors are Ann at `a` and Bob at `b`. */
+    function openFull(): NodeHarness {
+      const content = status([want('Me', 1)], ALL_ORIGINS, STANDARD_CAPABILITIES);
+      return new NodeHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
+        .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content })
+        .receive(b, { kind: 'introduction', name: 'Bob', wantsName: false, content })
+        .publish('mine')
+        .receive(b, ...rumors('Bob'));
+    }
+
+    test('accepts a bounded number of messages from a neighbor that refuses the backlog', () => {
+      const harness = openFull();
+      expect(harness.receive(a, ...rumors('Ann')).log).toHaveLength(60);
+      expect(harness.receive(a, report(true), ...rumors('Ann')).log).toHaveLength(80);
+      expect(harness.receive(a, report(false), report(true), ...rumors('Ann')).log).toHaveLength(80);
+      expect(harness.receive(b, report(true), ...rumors('Bob')).log).toHaveLength(80);
+    });
+
+    test('keeps the reserve for the own messages of a neighbor that still refuses the backlog', () => {
+      const harness = openFull().receive(a, report(true), ...rumors('Far'));
+      harness.receive(b, report(true, 'Far'), ...rumors('Bob'));
+      expect(harness.receive(a, report(false), ...rumors('Ann')).log).toHaveLength(60);
+    });
+
+    test('closes the reserve once the log has shrunk', () => {
+      const harness = openFull().receive(a, report(true));
+      expect(harness.receive(b, report(false, 'Me', 2)).wait(200).log).toHaveLength(20);
+      expect(harness.publish('next').receive(a, ...rumors('Ann')).log).toHaveLength(60);
+    });
+  });
+
   test("accepts a neighbor's batch while its own batch of the same size pins the log", () => {
     const harness = open().publish(...texts(100));
     harness.receive(a, ...texts(100).map((text, at) => rumorOrRoute('Ann', at + 1, text)));

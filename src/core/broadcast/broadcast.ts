@@ -143,6 +143,7 @@ export class Broadcast {
     if (packet.kind === 'checkpointReport') {
       if (packet.progress) return this.progressTracker?.onReport(packet.number, packet.progress, from);
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
+      this.ownBacklog?.onCheckpointReport(packet.entries, from);
       return this.dissemination?.delivery.onCheckpointReport(packet, from);
     }
     peers.addCapability(from, STANDARD_CAPABILITIES);

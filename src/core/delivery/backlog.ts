@@ -15,13 +15,21 @@
 
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
-import { messageSize } from '../protocol/packet.js';
+import { type CheckpointEntry, messageSize } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { MessageIndex } from '../rumors/message-index.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import type { ProgressTracker, ProgressWatch } from './progress-tracker.js';
+
+/** The room in a pinned log that resolves a deadlock, in which neighbors refuse each other's backlogs. */
+interface Reserve {
+  /** The `MessageLog.usage` at which the reserve is exhausted. */
+  readonly maxUsage: number;
+  /** The neighbors whose latest report has refused this node's rumors. Only their own rumors may use the reserve. */
+  readonly peers: WeakSet<Peer>;
+}
 
 /** Limits and protects the messages that only this node has. Created on first use to save memory. */
 export class Backlog {
@@ -38,6 +46,8 @@ export class Backlog {
   private trimmedVersion = 0;
   /** The `MessageLog.usage` after the last publication, or 1 if that is more. One request can exceed the limits. */
   private publishedUsage = 1;
+  /** Set from a neighbor's first refusal at `maxDirectUsage` until the log has shrunk below that size. */
+  private reserve: Reserve | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -93,24 +103,49 @@ export class Backlog {
     this.trimmedVersion = this.progress.version;
     const { log } = this.parts.rumors;
     log.trim();
+    if (log.usage < this.maxDirectUsage) this.reserve = undefined;
     if (log.usage > 1) return;
     this.watch.cancel();
     this.watch = undefined;
   }
 
   /**
+   * Opens the reserve to a neighbor that refuses this node's rumors while this node refuses all rumors too.
+   *
+   * A neighbor that keeps publishing can use up any fixed amount of room. A pinned neighbor publishes nothing, so its
+   * whole backlog fits in the reserve unless its log is larger. In that case, this node's backlog fits in its reserve.
+   */
+  onCheckpointReport(entries: readonly CheckpointEntry[], from: Peer): void {
+    const { context, rumors } = this.parts;
+    const { usage } = rumors.log;
+    if (usage < this.maxDirectUsage) return;
+    const entry = entries.find(({ origin }) => origin === context.origin);
+    if (entry === undefined) return;
+    if (!entry.isRefused) return void this.reserve?.peers.delete(from);
+    // The reserve starts at the current size, because one datagram can take a small log far beyond its limits.
+    this.reserve ??= { maxUsage: usage + this.publishedUsage, peers: new WeakSet() };
+    this.reserve.peers.add(from);
+  }
+
+  /**
    * Returns whether a pinned log is too large to take an entry from a peer. The peer's own rumors have extra room,
-   * because two pinned neighbors would otherwise wait for each other forever.
+   * because accepting them may release the peer's pinned log.
    */
   blocks(origin: string | undefined, from: Peer): boolean {
     if (this.watch === undefined) return false;
     const { context, peers, rumors } = this.parts;
     const name = peers.find(from)?.name;
     const isDirect = origin !== undefined && (name === undefined || name === nodeNameOf(origin));
-    const maxUsage = this.publishedUsage * (LIMITS.pinnedLog + (isDirect ? 1 : 0));
+    const directUsage = this.reserve?.peers.has(from) ? this.reserve.maxUsage : this.maxDirectUsage;
+    const maxUsage = isDirect ? directUsage : this.publishedUsage * LIMITS.pinnedLog;
     if (rumors.log.usage < maxUsage || !this.isPinned) return false;
     context.outbox.onLimit?.('pinnedLog');
     return true;
+  }
+
+  /** The `MessageLog.usage` up to which a pinned log accepts the own rumors of every neighbor. */
+  private get maxDirectUsage(): number {
+    return this.publishedUsage * (LIMITS.pinnedLog + 1);
   }
 
   private isProtected(own: Origin): boolean {

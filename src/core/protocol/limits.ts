@@ -333,7 +333,7 @@ export const LIMITS = {
   /**
    * Maximum size of a log without a disk, as a multiple of its limits, while its oldest entry is a message of the node
    * that no neighbor has. At this size, the node stops accepting relayed messages. It accepts its neighbors' own
-   * messages up to the next multiple.
+   * messages up to the next multiple. One further multiple is reserved for neighbors that refuse the node's messages.
    */
   pinnedLog: 2,
 } as const;
