@@ -38,6 +38,8 @@ export interface Mode extends OriginPolicy {
   validate(packet: Packet): DropReason | undefined;
   /** Takes over a rumor that must not be stored now, and returns whether it did. */
   intercept(rumor: Rumor, from: Peer): boolean;
+  /** Returns whether an origin's next rumor has arrived and is waiting for the previous epoch. */
+  isHoldingNext?(origin: string): boolean;
   /** Called for a run that this node has accepted, or for one rumor that collides with a stored rumor. */
   onReceived(run: RumorRun, from: Peer, isCollision: boolean): void;
   /** Called for each packet that a course node would read as a Status. */

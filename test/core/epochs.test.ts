@@ -298,6 +298,23 @@ describe('a node that is waiting for offered messages', () => {
     expect(gapsOf(node)).toEqual([]);
   });
 
+  test.each([
+    ['stops requesting a message that is waiting for its previous epoch', b, 1, false],
+    ['keeps requesting a message if the held copy is from an unvalidated address', peer(9), 1, true],
+    ['keeps requesting the rumors that precede a held message', b, 2, true],
+  ])('%s', (_, sender, id, isRequested) => {
+    const node = member({ settings: { amplificationLimit: 3 } });
+    node.receive(a, history('offer', 2, 5)).receive(b, history('offer', 2, 1));
+    node.receive(sender, message(2, id, after(1, 1))).clear();
+    for (let second = 0; second < 20; second++)
+      node
+        .receive(a, history('start', 2, 5))
+        .receive(b, status([], LISTED_ORIGINS, STANDARD_CAPABILITIES))
+        .wait(1_000);
+    expect(node.takePackets('history').some(({ to }) => to === b)).toBe(isRequested);
+    expect(delivered(node)).toEqual([]);
+  });
+
   test('postpones a declined later epoch until the earlier epoch is no longer on offer', { tags: ['slow'] }, () => {
     const page = status(
       [want(ann(1), 9), want(ann(2), 9)],

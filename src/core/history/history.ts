@@ -510,7 +510,7 @@ export class History implements Timer {
       const isFetched = (wait: Wait): boolean =>
         wait.fetchingSince !== undefined && isSource(wait.answers.get(peer), wait);
       const fetches = waits.filter(isFetched);
-      const queries = waits.filter((wait) => !isFetched(wait) && reasonOf(wait) === 'unavailable');
+      const queries = waits.filter((wait) => !isFetched(wait) && this.needsQuery(wait, peer));
       if (!this.parts.peers.hasCapability(peer, Capability.history)) {
         if (queries.length > 0) solicitStatus(this.parts, peer);
         continue;
@@ -518,6 +518,16 @@ export class History implements Timer {
       sendHistory(this.parts, 'fetch', fetches.map(this.requestFor), peer);
       sendHistory(this.parts, 'query', [...queries.map(this.requestFor), ...epochs], peer);
     }
+  }
+
+  /**
+   * A neighbor that offers the missing rumor answers each query with a window of rumors. If the rumor has arrived and is
+   * waiting for its previous epoch, these duplicates would only delay the transfer of that epoch.
+   */
+  private needsQuery(wait: Wait, peer: Peer): boolean {
+    if (reasonOf(wait) === 'declined') return false;
+    if (!this.parts.mode.isHoldingNext?.(wait.origin)) return true;
+    return !this.offers.list(wait.origin).some((offer) => offer.peer === peer && covers(offer, wait.missingId));
   }
 
   /** Returns the neighbors to ask in one round: all sources, and as many other neighbors as a round allows. */

@@ -132,6 +132,10 @@ export class ClusterMode implements Mode {
     return this.order.hold(rumor, rumor.cluster.previous, from);
   }
 
+  isHoldingNext(origin: string): boolean {
+    return this.order?.isHoldingNext(origin) === true;
+  }
+
   onStatus(packet: StatusContent, from: Peer): void {
     if (packet.kind === 'fingerprints') this.hasReceivedFingerprints = true;
     if (packet.kind === 'pollReply') this.order?.onPollReply(packet.status.want, from);

@@ -89,6 +89,12 @@ export class EpochOrder implements Timer {
     return true;
   }
 
+  /** Returns whether an origin's next rumor is held. A rumor from an unvalidated peer may be forged and does not count. */
+  isHoldingNext(origin: string): boolean {
+    const message = this.held.get(origin);
+    return message?.rumor.id === this.nextIdOf(origin) && this.parts.peers.isValidated(message.from);
+  }
+
   /** Resumes the messages whose previous epochs are complete. */
   release(): void {
     const { rumors } = this.parts;
