@@ -55,6 +55,22 @@ describe('relaying packets', () => {
     expect(dropsOf(node)).toEqual(['loop']);
   });
 
+  test('a relay distinguishes a duplicate from a packet that has looped through the same neighbor', () => {
+    const node = relay().receive(a, tracked('Bob', 1)).clear();
+    expect(node.receive(a, tracked('Bob', 1)).takeSent()).toEqual([]);
+    expect(node.receive(a, tracked('Bob', 1, 2)).takeSent()).toEqual([
+      { packet: routeAck(1, RouteOutcome.loop), to: a },
+    ]);
+  });
+
+  test('a relay stops forwarding a circulating queue report, but still forwards the final outcome', () => {
+    const node = relay().receive(a, tracked('Bob', 1)).clear();
+    for (let lap = 0; lap < 3_000; lap++) node.receive(b, routeAck(1, RouteOutcome.queued));
+    expect(node.takeSent().length).toBe(2_048);
+    const delivered = routeAck(1, RouteOutcome.delivered);
+    expect(node.receive(b, delivered).takeSent()).toEqual([{ packet: delivered, to: a }]);
+  });
+
   test('a course node receives a retransmitted private message once, without extension fields', () => {
     const sent = relay().receive(a, tracked('Cid', 1), tracked('Cid', 2)).takeSent();
     expect(sent.filter(({ to }) => to === course).map(({ packet }) => packet)).toStrictEqual([

@@ -30,6 +30,8 @@
 //    their ID, so that they are delivered once, and no link has two copies of one message.
 // 3. Packets from and to unvalidated peers are not held, except for this node's own private messages. A spoofed packet
 //    therefore causes no retransmission.
+// 4. A relay forwards a limited number of acknowledgments per packet. A RouteAck has no hop limit, and the recorded hops
+//    form a cycle if a looping packet returns to a node that has forgotten its ID, for example in a restart.
 
 import { setBounded } from '../collections.js';
 import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
@@ -71,6 +73,9 @@ const MAX_REFUSALS = 30;
 
 /** Number of times per `ackTimeout` that a relay reports queued packets, so that a few reports may be lost. */
 const QUEUE_REPORTS_PER_TIMEOUT = 4;
+
+/** Maximum number of queue reports that a relay forwards for one packet. By default, they cover a wait of 8 minutes. */
+const MAX_FORWARDED_REPORTS = 2_048;
 
 /** Fraction of the held packets that may have one destination, so that a slow destination does not block the others. */
 const DESTINATION_FRACTION = 0.25;
@@ -130,13 +135,20 @@ interface RouteCheck extends Timer {
 }
 
 /** The two neighbors between which this node has relayed a packet that awaits its acknowledgment. */
-interface RelayedPacket {
+interface RelayHops {
   readonly from: Peer;
   readonly to: Peer;
 }
 
+interface RelayedPacket extends RelayHops {
+  /** Hop limit with which the packet arrived. A copy with a lower limit has traveled around a loop. */
+  readonly hopLimit: number;
+  /** Number of queue reports that the next hop has sent for the packet. */
+  reportCount: number;
+}
+
 /** A relayed packet that the link to its next hop may not have delivered yet. */
-interface WaitingPacket extends RelayedPacket {
+interface WaitingPacket extends RelayHops {
   readonly ackId: number;
   /** Identifies the origin and the destination. */
   readonly flow: string;
@@ -316,6 +328,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const relayed = this.relayed.get(id);
     if (relayed?.to === from) {
       if (outcome !== RouteOutcome.queued) this.relayed.delete(id);
+      else if (++relayed.reportCount > MAX_FORWARDED_REPORTS) return;
       this.sendAck(id, outcome, relayed.from);
     }
     const held = this.heldByAckId.get(id);
@@ -393,7 +406,7 @@ export class RouteRepair implements PacketRouter, Timer {
       return 'loop';
     }
     const earlier = this.relayed.get(ackId);
-    if (earlier?.from === from) return 'duplicate';
+    if (earlier?.from === from && packet.hopLimit >= earlier.hopLimit) return 'duplicate';
     if (earlier !== undefined) return this.reject(ackId, RouteOutcome.loop, earlier.from);
     if (packet.hopLimit <= 0) return this.reject(ackId, RouteOutcome.hopLimit, from);
     if (nextHop === undefined || this.isUnconfirmed(nextHop)) return this.reject(ackId, RouteOutcome.noRoute, from);
@@ -418,17 +431,12 @@ export class RouteRepair implements PacketRouter, Timer {
     if (nextHop === undefined) return this.reject(ackId, RouteOutcome.noRoute, from);
     // A congested route is not broken, so it must not cause a discovery.
     if (reason === 'busy' || !this.supportsRepair(nextHop)) this.sendAck(ackId, RouteOutcome.delivered, from);
-    else setBounded(this.relayed, ackId, { from, to: nextHop }, LIMITS.routePaths);
+    else this.recordRelayed(message, ackId, { from, to: nextHop });
     return reason;
   }
 
   /** Passes a relayed packet to the next link, unless that link still has an earlier attempt. */
-  private enqueueRelayed(
-    packet: UnicastPacket,
-    ackId: number,
-    path: number,
-    hops: RelayedPacket,
-  ): DropReason | undefined {
+  private enqueueRelayed(packet: UnicastPacket, ackId: number, path: number, hops: RelayHops): DropReason | undefined {
     const flow = `${packet.origin}\0${packet.destination}`;
     const key = `${(packet.kind === 'private' && packet.id) || ackId}\0${flow}`;
     const earlier = this.waiting.get(key);
@@ -436,11 +444,15 @@ export class RouteRepair implements PacketRouter, Timer {
     const queued = this.routerFor(hops.from).send(packet, hops.to, ackId, path);
     if (queued === 'busy' && this.parts.peers.isValidated(hops.to)) this.sendAck(ackId, RouteOutcome.busy, hops.from);
     if (typeof queued === 'string') return queued;
-    setBounded(this.relayed, ackId, hops, LIMITS.routePaths);
+    this.recordRelayed(packet, ackId, hops);
     if (queued.isPending)
       setBounded(this.waiting, key, { ...hops, ackId, flow, queued, isNew: true }, LIMITS.routePaths);
     this.scheduleQueueReport();
     return undefined;
+  }
+
+  private recordRelayed({ hopLimit }: UnicastPacket, ackId: number, hops: RelayHops): void {
+    setBounded(this.relayed, ackId, { ...hops, hopLimit, reportCount: 0 }, LIMITS.routePaths);
   }
 
   /** Reports the oldest waiting packet of each flow to its holder, unless the next hop has stopped responding. */
