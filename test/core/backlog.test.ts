@@ -175,10 +175,13 @@ describe('Backlog', () => {
       expect(harness.receive(b, report(true), ...rumors('Bob')).log).toHaveLength(80);
     });
 
-    test('keeps the reserve for the own messages of a neighbor that still refuses the backlog', () => {
+    test('keeps the reserve for the own messages of a neighbor that has refused the backlog', () => {
       const harness = openFull().receive(a, report(true), ...rumors('Far'));
-      harness.receive(b, report(true, 'Far'), ...rumors('Bob'));
-      expect(harness.receive(a, report(false), ...rumors('Ann')).log).toHaveLength(60);
+      expect(harness.receive(b, report(false), report(true, 'Far'), ...rumors('Bob')).log).toHaveLength(60);
+    });
+
+    test('keeps the reserve open when the neighbor opens its own reserve and stops refusing', () => {
+      expect(openFull().receive(a, report(true), report(false), ...rumors('Ann')).log).toHaveLength(80);
     });
 
     test('closes the reserve once the log has shrunk', () => {

@@ -27,7 +27,7 @@ import type { ProgressTracker, ProgressWatch } from './progress-tracker.js';
 interface Reserve {
   /** The `MessageLog.usage` at which the reserve is exhausted. */
   readonly maxUsage: number;
-  /** The neighbors whose latest report has refused this node's rumors. Only their own rumors may use the reserve. */
+  /** The neighbors that have refused this node's rumors. Only their own rumors may use the reserve. */
   readonly peers: WeakSet<Peer>;
 }
 
@@ -46,7 +46,7 @@ export class Backlog {
   private trimmedVersion = 0;
   /** The `MessageLog.usage` after the last publication, or 1 if that is more. One request can exceed the limits. */
   private publishedUsage = 1;
-  /** Set from a neighbor's first refusal at `maxDirectUsage` until the log has shrunk below that size. */
+  /** Created when a neighbor refuses the backlog of a log at `maxDirectUsage`, and cleared below that size. */
   private reserve: Reserve | undefined;
 
   constructor(
@@ -112,16 +112,16 @@ export class Backlog {
   /**
    * Opens the reserve to a neighbor that refuses this node's rumors while this node refuses all rumors too.
    *
-   * A neighbor that keeps publishing can use up any fixed amount of room. A pinned neighbor publishes nothing, so its
-   * whole backlog fits in the reserve unless its log is larger. In that case, this node's backlog fits in its reserve.
+   * A neighbor that keeps publishing can use up any fixed amount of room, but a pinned neighbor has a bounded backlog.
+   * If one node has the larger limit in both entries and bytes, that node's reserve can store the other node's backlog.
+   *
+   * A later grant does not close the reserve. Otherwise, two nodes would keep opening and closing theirs in lockstep.
    */
   onCheckpointReport(entries: readonly CheckpointEntry[], from: Peer): void {
     const { context, rumors } = this.parts;
     const { usage } = rumors.log;
     if (usage < this.maxDirectUsage) return;
-    const entry = entries.find(({ origin }) => origin === context.origin);
-    if (entry === undefined) return;
-    if (!entry.isRefused) return void this.reserve?.peers.delete(from);
+    if (!entries.some(({ origin, isRefused }) => isRefused && origin === context.origin)) return;
     // The reserve starts at the current size, because one datagram can take a small log far beyond its limits.
     this.reserve ??= { maxUsage: usage + this.publishedUsage, peers: new WeakSet() };
     this.reserve.peers.add(from);
