@@ -149,6 +149,18 @@ describe('Backlog', () => {
     expect(harness.wait(200).log).toHaveLength(20);
   });
 
+  test('does not raise the bound if a message is published between a partial release and the next eviction', () => {
+    const rumors = texts(200).map((text, at) => rumorOrRoute('Ann', at + 1, text));
+    const harness = open()
+      .publish('first', 'second')
+      .receive(a, ...rumors);
+    harness.run((node) => {
+      node.progress.record(a, 'Me', 2);
+      node.publish('third');
+    });
+    expect(harness.receive(a, ...rumors).log.length).toBeLessThan(70);
+  });
+
   describe('with a pinned log that refuses all rumors', () => {
     const rumors = (origin: string) => texts(200).map((text, at) => rumorOrRoute(origin, at + 1, text));
     const report = (isRefused: boolean, origin = 'Me', nextId = 1): Packet => ({

@@ -44,7 +44,7 @@ export class Backlog {
   private watch: ProgressWatch | undefined;
   /** The `ProgressTracker.version` at the last attempt to shrink a pinned log. */
   private trimmedVersion = 0;
-  /** The `MessageLog.usage` after the last publication, or 1 if that is more. One request can exceed the limits. */
+  /** The `MessageLog.usage` that the last publication has caused, and at least 1. One request can exceed the limits. */
   private publishedUsage = 1;
   /** Created when a neighbor refuses the backlog of a log at `maxDirectUsage`, and cleared below that size. */
   private reserve: Reserve | undefined;
@@ -59,11 +59,7 @@ export class Backlog {
     const { own } = this;
     if (own === undefined) return false;
     if (this.isPinned) return true;
-    const { logEntries, logBytes } = this.parts.rumors.limits;
-    const firstId = Math.max(this.progress.replicatedEnd(own), own.firstRetainedId);
-    const bytes = this.publishedBytes - (this.offsets.findFrom(firstId) ?? this.publishedBytes);
-    const fraction = Math.max(own.countMessagesFrom(firstId) / logEntries, bytes / logBytes);
-    return fraction >= MAX_LOG_FRACTION && this.progress.hasRecipient(own);
+    return this.measureUsage(own) >= MAX_LOG_FRACTION && this.progress.hasRecipient(own);
   }
 
   /** The log position from which the disk must keep all entries, or Infinity if retention may delete any entry. */
@@ -78,7 +74,6 @@ export class Backlog {
 
   onPublished(run: RumorRun): void {
     const { log, limits } = this.parts.rumors;
-    this.publishedUsage = Math.max(1, log.usage);
     // A backlog that includes older batches is full because of its number of messages.
     const firstId = Math.max(
       this.own?.firstRetainedId ?? 1,
@@ -87,6 +82,9 @@ export class Backlog {
     this.offsets.evictThrough(firstId - 1);
     this.offsets.add(lastOf(run).id, this.publishedBytes);
     for (const rumor of run) if (rumor.kind === 'rumor') this.publishedBytes += messageSize(rumor);
+    // A partial release can admit a publisher while other entries keep the log above its limits. If those entries
+    // raised the bounds, the log could triple with each publication.
+    this.publishedUsage = log.usage > 1 ? Math.min(log.usage, 1 + this.measureUsage(this.own as Origin)) : 1;
   }
 
   /** Returns whether a message that the log is about to evict is part of the backlog. If so, retries the eviction later. */
@@ -146,6 +144,14 @@ export class Backlog {
   /** The `MessageLog.usage` up to which a pinned log accepts the own rumors of every neighbor. */
   private get maxDirectUsage(): number {
     return this.publishedUsage * (LIMITS.pinnedLog + 1);
+  }
+
+  /** Returns the size of this run's backlog as a multiple of the log's limits. */
+  private measureUsage(own: Origin): number {
+    const { logEntries, logBytes } = this.parts.rumors.limits;
+    const firstId = Math.max(this.progress.replicatedEnd(own), own.firstRetainedId);
+    const bytes = this.publishedBytes - (this.offsets.findFrom(firstId) ?? this.publishedBytes);
+    return Math.max(own.countMessagesFrom(firstId) / logEntries, bytes / logBytes);
   }
 
   private isProtected(own: Origin): boolean {
