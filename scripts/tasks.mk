@@ -65,7 +65,7 @@ verify-mutants:
 
 ## Runs the randomized network simulations with 1,000 seeds each, or replays one seed.
 ## Duration: 40 minutes
-## ARGS: [--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|swarm|paths]
+## ARGS: [--seeds=1000 | --seed=N] [--only=swarm|unicast|faulty-downloads|paths] [--jobs=N]
 verify-simulation:
 	@node scripts/verify/simulation.mjs $(ARGS)
 

@@ -1,39 +1,96 @@
 // Runs the randomized network simulations with many more seeds than `make test-all`, or replays one seed.
 //
-//   node scripts/verify/simulation.mjs [--seeds=1000]   runs N seeds of the tests that generate whole networks
-//   node scripts/verify/simulation.mjs --only=disks     runs only one of those tests
-//   node scripts/verify/simulation.mjs --seed=7         replays one seed in every seeded simulation test
-import { readdirSync, readFileSync } from 'node:fs';
+//   node scripts/verify/simulation.mjs [--seeds=1000]   runs N consecutive seeds, starting at PEERSTER_DEFAULT_SEED
+//   node scripts/verify/simulation.mjs --seed=7         replays one seed and prints its timeline
+//   node scripts/verify/simulation.mjs --only=swarm     runs only one of the simulations
+//   node scripts/verify/simulation.mjs --jobs=1         limits the number of worker processes
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
-import { runVitest } from '../lib/run-step.mjs';
+import { formatFailure, runJobs } from '../../test/simulation/runner/pool.mjs';
+import { FIRST_SEED, requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 
-const DIR = 'test/simulation';
-/** Tests that generate a whole network from each seed. */
-const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads', 'swarm', 'paths'];
+/** The keys of `SIMULATIONS` in test/simulation/runner/simulations.ts. */
+const SIMULATION_NAMES = ['swarm', 'unicast', 'faulty-downloads', 'paths'];
+/** Interval between progress reports, in milliseconds. A terminal shows each report in place of the previous one. */
+const PROGRESS_INTERVAL_MS = process.stdout.isTTY ? 1_000 : 30_000;
+const CLEAR_LINE = process.stdout.isTTY ? '\r\x1b[K' : '';
 
 const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1000' },
     seed: { type: 'string' },
-    only: { type: 'string', multiple: true },
+    only: { type: 'string', multiple: true, default: SIMULATION_NAMES },
+    jobs: { type: 'string', default: String(availableParallelism()) },
   },
 });
-requireKnownNames('--only', values.only ?? [], NETWORK_TESTS);
-const chosen = (values.only ?? NETWORK_TESTS).map((name) => `${DIR}/${name}.test.ts`);
+requireKnownNames('--only', values.only, SIMULATION_NAMES);
+const isReplay = values.seed !== undefined;
+const firstSeed = values.seed === undefined ? FIRST_SEED : Number(requirePositiveInteger('--seed', values.seed));
+const seedCount = isReplay ? 1 : Number(requirePositiveInteger('--seeds', values.seeds));
+const workers = isReplay ? 1 : Number(requirePositiveInteger('--jobs', values.jobs));
+// The simulations take turns, so that an interrupted check has run some seeds of each.
+const jobs = Array.from({ length: seedCount }, (_, at) =>
+  values.only.map((simulation) => ({ simulation, seed: firstSeed + at, printsTimeline: isReplay })),
+).flat();
 
-if (values.seed === undefined) {
-  const seeds = requirePositiveInteger('--seeds', values.seeds);
-  const timeoutMs = Math.max(3_600_000, 10_000 * Number(seeds));
-  runVitest([`--testTimeout=${timeoutMs}`, ...chosen], { PEERSTER_SEEDS: seeds });
-} else {
-  runVitest(['--reporter=verbose', ...(values.only === undefined ? findSeededTests() : chosen)], {
-    PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),
-  });
+const interruption = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interruption.abort());
+/** @type {import('../../test/simulation/runner/pool.mjs').Outcome[]} */
+const failures = [];
+let endedJobs = 0;
+const progressTimer = isReplay ? undefined : setInterval(printProgress, PROGRESS_INTERVAL_MS);
+const outcomes = await runJobs(jobs, { workers, signal: interruption.signal, onJobEnded });
+clearInterval(progressTimer);
+printSummary();
+process.exitCode = failures.length > 0 || interruption.signal.aborted ? 1 : 0;
+
+/** @param {typeof outcomes} ended */
+function onJobEnded(ended) {
+  endedJobs++;
+  for (const failure of ended.filter(({ violations }) => violations.length > 0)) {
+    failures.push(failure);
+    console.log(`${CLEAR_LINE}${formatFailure(failure)}`);
+  }
 }
 
-function findSeededTests() {
-  return readdirSync(DIR)
-    .map((name) => `${DIR}/${name}`)
-    .filter((path) => path.endsWith('.test.ts') && readFileSync(path, 'utf8').includes('seeds('));
+function printProgress() {
+  const remainingSeconds = (process.uptime() / endedJobs) * (jobs.length - endedJobs);
+  const estimate = endedJobs === 0 ? '' : `, about ${formatDuration(remainingSeconds)} left`;
+  const line = `${endedJobs} of ${jobs.length} seeds, ${failures.length} failed${estimate}`;
+  process.stdout.write(process.stdout.isTTY ? `${CLEAR_LINE}${line}` : `${line}\n`);
+}
+
+/** Prints the number of failed runs in each mode, and the seeds that have violated each property. */
+function printSummary() {
+  const verb = interruption.signal.aborted ? 'Interrupted after' : 'Ran';
+  const duration = formatDuration(process.uptime());
+  console.log(`${CLEAR_LINE}\n${verb} ${endedJobs} of ${jobs.length} seeds in ${duration}, starting at ${firstSeed}.`);
+  for (const mode of new Set(outcomes.map((outcome) => outcome.mode).sort((a, b) => b.localeCompare(a)))) {
+    const runCount = outcomes.filter((outcome) => outcome.mode === mode).length;
+    const failed = failures.filter((failure) => failure.mode === mode).sort((a, b) => a.seed - b.seed);
+    console.log(`${failed.length === 0 ? 'PASS' : 'FAIL'}  ${mode} mode: ${failed.length} of ${runCount} runs failed`);
+    for (const [group, seeds] of groupByProperty(failed))
+      console.log(`  ${group} (${seeds.size}): ${[...seeds].join(' ')}`);
+  }
+}
+
+/**
+ * Returns the seeds that have violated each property of each simulation, with the largest group first.
+ *
+ * @param {typeof outcomes} failed
+ */
+function groupByProperty(failed) {
+  /** @type {Map<string, Set<number>>} */
+  const groups = new Map();
+  for (const { simulation, seed, violations } of failed)
+    for (const { property } of violations) {
+      const group = `${simulation}, ${property}`;
+      groups.set(group, (groups.get(group) ?? new Set()).add(seed));
+    }
+  return [...groups].sort(([, a], [, b]) => b.size - a.size);
+}
+
+/** @param {number} seconds */
+function formatDuration(seconds) {
+  return seconds < 120 ? `${Math.round(seconds)} s` : `${Math.round(seconds / 60)} min`;
 }

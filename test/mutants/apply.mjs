@@ -4,6 +4,13 @@ import { MUTANTS } from './mutants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
+/** @param {string} name */
+export function findMutant(name) {
+  const mutant = MUTANTS.find((one) => one.name === name);
+  if (mutant === undefined) throw new Error(`unknown mutant "${name}": see test/mutants/mutants.mjs`);
+  return mutant;
+}
+
 /**
  * Applies a mutant to source text. Throws unless the text to replace occurs exactly once.
  *
@@ -25,8 +32,7 @@ export function applyMutant(mutant, source) {
  * @returns {import('vitest/config').Plugin}
  */
 export function createMutantPlugin(name) {
-  const mutant = MUTANTS.find((one) => one.name === name);
-  if (mutant === undefined) throw new Error(`unknown mutant "${name}": see test/mutants/mutants.mjs`);
+  const mutant = findMutant(name);
   return {
     name: 'plant-mutant',
     enforce: 'pre',

@@ -106,14 +106,6 @@ const SETUPS = {
 
 export type Setup = keyof typeof SETUPS;
 
-/** Chooses a setup by the seed's last digit, so that any ten consecutive seeds have the same mix. */
-export function setupOf(seed: number): Setup {
-  const digit = seed % 10;
-  if (digit < 4) return 'defaults';
-  if (digit < 5) return 'plain nodes with options';
-  return digit < 8 ? 'cluster' : 'course mode';
-}
-
 export type Load = keyof typeof LOADS;
 
 export type Feature =

@@ -60,9 +60,12 @@ export class Report {
   readonly kinds = new Set<EventKind>();
   /** The first violation of each property. Later violations are usually consequences of the first. */
   readonly violations = new Map<Property, string>();
-  readonly timeline: string[] = [];
 
-  constructor(private readonly now: () => number) {}
+  /** @param print Receives each line of the timeline at once, so that a run that throws or hangs also has a timeline. */
+  constructor(
+    private readonly now: () => number,
+    private readonly print: (line: string) => void,
+  ) {}
 
   note(kind: EventKind, description: string): void {
     this.kinds.add(kind);
@@ -71,12 +74,12 @@ export class Report {
 
   fail(property: Property, problem: string): void {
     if (this.violations.has(property)) return;
-    this.violations.set(property, `${property}: at ${formatTime(this.now())}, ${problem}`);
+    this.violations.set(property, `at ${formatTime(this.now())}, ${problem}`);
     this.addLine(`VIOLATION of "${property}": ${problem}`);
   }
 
   private addLine(text: string): void {
-    this.timeline.push(`${formatTime(this.now()).padStart(10)}  ${text}`);
+    this.print(`${formatTime(this.now()).padStart(10)}  ${text}`);
   }
 }
 

@@ -20,13 +20,14 @@ import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
 import { linksBetween } from '../../support/graphs.js';
 import { BestEffortWorkload } from './best-effort.js';
 import { Delays } from './delays.js';
-import { drawFrom, type Feature, Features, type Load, MAX_STALL_MS, type Machine, type Setup } from './features.js';
+import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine } from './features.js';
 import { type Entry, Oracle } from './oracle.js';
 import { createPayload, damageRecord, findLabels } from './payloads.js';
 import { Reachability } from './reachability.js';
 import { formatTime, Report } from './report.js';
 import { RetentionChecker } from './retention.js';
 import { RouteRumorChecker } from './route-rumors.js';
+import { listOmittedFeatures, setupOf } from './seeds.js';
 import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
@@ -46,10 +47,15 @@ const WEEK_MS = 7 * 86_400_000;
 const LONG_LOG = { messages: 100, messageBytes: 4_000 };
 const OBSERVED_EVENTS = new Set<NodeEvent['kind']>(['member', 'join-refused', 'private', 'dropped', 'name-conflict']);
 
+export interface SwarmOptions {
+  /** Receives the lines of the timeline. */
+  readonly print?: (line: string) => void;
+}
+
 export interface SwarmResult {
   readonly features: ReadonlySet<Feature>;
   readonly report: Report;
-  /** A hash of the amount of traffic and of the contents of all encrypted datagrams. */
+  /** A hash of the timeline, of the amount of traffic and of the contents of all encrypted datagrams. */
   readonly digest: string;
 }
 
@@ -69,7 +75,7 @@ class Swarm {
   private readonly routeRumors: RouteRumorChecker;
   private readonly workloads: Workloads;
   private readonly bestEffort: BestEffortWorkload;
-  private readonly report = new Report(() => this.network.now);
+  private readonly report: Report;
   private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
   private readonly hash = createHash('sha1');
   /** The nodes whose wall clock was set back. The messages of their earlier runs can look newer than their start. */
@@ -82,9 +88,20 @@ class Swarm {
   private pendingCalls = 0;
   private encryptedBytes = 0;
 
-  constructor(seed: number, setup: Setup, omitted: readonly Load[]) {
+  constructor(seed: number, { print }: SwarmOptions) {
+    this.report = new Report(
+      () => this.network.now,
+      (line) => {
+        this.hash.update(line);
+        print?.(line);
+      },
+    );
     const random = (this.random = new Random(seed).fork('actions'));
-    const features = (this.features = new Features(new Random(seed).fork('features'), setup, omitted));
+    const features = (this.features = new Features(
+      new Random(seed).fork('features'),
+      setupOf(seed),
+      listOmittedFeatures(seed),
+    ));
     for (let count = 3 + random.below(3); count > 0; count--) this.addMachine();
     const nodes = this.machines.map(({ node }) => node);
     this.faults = new ActiveFaults(
@@ -124,6 +141,7 @@ class Swarm {
     this.bestEffort = new BestEffortWorkload(this.network, features, new Random(seed).fork('best effort'), this.report);
     this.routeRumors = new RouteRumorChecker(this.network, this.report);
     this.observeNetwork();
+    this.report.note('configuration', `seed ${seed} draws ${[...features.drawn].join(', ')}`);
     this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
     if (features.has('jitter')) this.delays.startJitter(this.network.names);
     for (const node of nodes.keys()) this.onCreated(node);
@@ -674,7 +692,7 @@ class Swarm {
   }
 }
 
-/** Runs one simulation. The same arguments reproduce the same run. */
-export function simulateSwarm(seed: number, setup: Setup, omitted: readonly Load[] = []): Promise<SwarmResult> {
-  return new Swarm(seed, setup, omitted).run();
+/** Runs one simulation. The same seed reproduces the same run. */
+export function simulateSwarm(seed: number, options: SwarmOptions = {}): Promise<SwarmResult> {
+  return new Swarm(seed, options).run();
 }

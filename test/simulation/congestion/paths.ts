@@ -193,6 +193,24 @@ export async function simulatePath(scenario: PathScenario): Promise<PathResult> 
   return { elapsedMs: isComplete ? elapsedMs : Number.POSITIVE_INFINITY, sentBytes, falseReports };
 }
 
+/** Simulates a transfer, and describes the limits that it exceeds. */
+export async function checkPath(scenario: PathScenario): Promise<readonly string[]> {
+  const { elapsedMs, sentBytes, falseReports } = await simulatePath(scenario);
+  const { maxMs, maxBytes } = limitsOf(scenario, elapsedMs);
+  // With loss, two runs differ too much by chance to be compared.
+  const control = scenario.path.loss === 0 ? withConstantDelay(scenario) : undefined;
+  const ratio = control === undefined ? 1 : elapsedMs / (await simulatePath(control)).elapsedMs;
+  const measurements = [
+    ['the time in milliseconds', elapsedMs, maxMs],
+    ['the number of bytes sent', sentBytes, maxBytes],
+    ['the number of false reports of failed members or undelivered messages', falseReports, 0],
+    ['the time divided by the time with a constant delay', ratio, 3],
+  ] as const;
+  return measurements.flatMap(([name, value, max]) =>
+    value <= max ? [] : `${name} is ${value}, which exceeds ${max}`,
+  );
+}
+
 function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules): EmulatedEngine {
   const isCluster = mode !== 'course' && mode !== 'default';
   const isSlow = path.bytesPerSecond < 12_500 || path.delayMs > 300;

@@ -1,0 +1,43 @@
+// The seeds of the swarm simulation that `make test-all` runs, and the setup of each seed.
+
+import type { Load, Setup } from './features.js';
+
+/** The regression seeds. Many of them have found a bug, so each seed keeps the setup under which it is listed. */
+const PINNED_SEEDS: Readonly<Record<Setup, readonly number[]>> = {
+  defaults: [
+    ...[100, 110, 120, 130, 140, 150].flatMap((first) => [first, first + 1, first + 2, first + 3]),
+    8000281,
+    9000573,
+  ],
+  'plain nodes with options': [104, 114, 124, 7000874, 28871024],
+  cluster: [
+    17, 20, 23, 24, 29, 31, 43, 54, 56, 63, 64, 66, 185, 358, 534, 885, 911, 928, 933, 1037, 1066, 20032, 20183, 20650,
+    500559, 2000010, 3000215, 7000136, 9000247, 10000107, 104877427, 664438801,
+  ],
+  'course mode': [
+    163, 244, 321, 472, 922, 1021, 1024, 1083, 3866, 16129, 500035, 10000548, 10000568, 28871278, 28871318, 222436678,
+    222436689, 230830975, 664438567, 664438984,
+  ],
+};
+const PINNED_SETUPS = new Map(
+  Object.entries(PINNED_SEEDS).flatMap(([setup, list]) => list.map((seed) => [seed, setup as Setup])),
+);
+/** The features that the pinned seeds never draw, because those seeds found their bugs without them. */
+const LATER_FEATURES: readonly Load[] = ['best-effort messages'];
+
+/** The seeds that `make test-all` runs. Together, they must exercise every feature and every kind of event. */
+export const SAMPLE = [...PINNED_SETUPS.keys(), 4011, 4014, 4027, 4069];
+
+/** Chooses the setup of a seed that is not pinned by its last digit, so that any ten consecutive seeds have the same mix. */
+export function setupOf(seed: number): Setup {
+  const pinned = PINNED_SETUPS.get(seed);
+  if (pinned !== undefined) return pinned;
+  const digit = seed % 10;
+  if (digit < 4) return 'defaults';
+  if (digit < 5) return 'plain nodes with options';
+  return digit < 8 ? 'cluster' : 'course mode';
+}
+
+export function listOmittedFeatures(seed: number): readonly Load[] {
+  return PINNED_SETUPS.has(seed) ? LATER_FEATURES : [];
+}

@@ -1,0 +1,57 @@
+// The simulations that generate a whole network from a seed, as `make verify CHECK=simulation` runs them.
+
+import { MODE_NAMES, type ModeName } from '../../support/simulator.js';
+import { runUnicastScenario } from '../../testbed/engines/emulated/unicast-scenario.js';
+import { setupOf } from '../cluster/seeds.js';
+import { simulateSwarm } from '../cluster/swarm.js';
+import { checkPath, drawScenario } from '../congestion/paths.js';
+import { simulateDownloads } from '../download-scenario.js';
+
+export interface Violation {
+  readonly property: string;
+  readonly problem: string;
+}
+
+export interface RunResult {
+  readonly violations: readonly Violation[];
+  /** The features that a run of the swarm has drawn, and the kinds of events that have occurred in it. */
+  readonly exercised?: readonly string[];
+  /** A hash that identifies a run of the swarm. */
+  readonly digest?: string;
+}
+
+/** One simulated network. `print` receives the lines of its timeline. */
+interface Run {
+  readonly mode: ModeName;
+  readonly simulate: (print: (line: string) => void) => RunResult | Promise<RunResult>;
+}
+
+/** For each simulation, a function that returns the runs of a seed. */
+export const SIMULATIONS: Readonly<Record<string, (seed: number) => readonly Run[]>> = {
+  swarm: (seed) => [
+    {
+      mode: setupOf(seed) === 'course mode' ? 'course' : 'default',
+      simulate: async (print) => {
+        const { features, report, digest } = await simulateSwarm(seed, { print });
+        const violations = Array.from(report.violations, ([property, problem]) => ({ property, problem }));
+        return { violations, exercised: [...features, ...report.kinds], digest };
+      },
+    },
+  ],
+  unicast: (seed) =>
+    MODE_NAMES.map((mode) => ({ mode, simulate: () => toResult('routing', runUnicastScenario(seed, mode).failures) })),
+  'faulty-downloads': (seed) =>
+    MODE_NAMES.map((mode) => ({ mode, simulate: () => toResult('download', simulateDownloads(seed, mode).failures) })),
+  paths: (seed) => {
+    const scenario = drawScenario(seed);
+    const simulate: Run['simulate'] = async (print) => {
+      print(JSON.stringify(scenario));
+      return toResult('transfer limits', await checkPath(scenario));
+    };
+    return [{ mode: scenario.mode === 'course' ? 'course' : 'default', simulate }];
+  },
+};
+
+function toResult(property: string, failures: readonly string[]): RunResult {
+  return { violations: failures.map((problem) => ({ property, problem })) };
+}
