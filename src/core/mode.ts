@@ -1,5 +1,5 @@
 // Everything that differs between the default mode and the course mode, which is compatible with the EPFL course
-// (CS-438). The constructor of `Node` chooses `CourseMode` or `ClusterMode` (see modes/), and no other code tests the
+// (CS-438). The constructor of `Node` chooses `CourseMode` or `DefaultMode` (see modes/), and no other code tests the
 // mode.
 
 import type { Content } from './protocol/content.js';

@@ -24,8 +24,8 @@ import type { CatchUpProgress } from './history/catch-up.js';
 import { StartupCheck, type StartupWait } from './history/startup-check.js';
 import { Membership, type MembershipOptions } from './membership/membership.js';
 import type { PublishedRequest } from './mode.js';
-import { ClusterMode } from './modes/cluster-mode.js';
 import { CourseMode } from './modes/course-mode.js';
+import { DefaultMode } from './modes/default-mode.js';
 import type { Peers } from './peers/peers.js';
 import { type PeerInfo } from './peers/peers.js';
 import { isNamedCluster } from './protocol/cluster.js';
@@ -97,7 +97,7 @@ export class Node {
       throw invalidSetting('membership requires a cluster name');
     const parts = new NodeRuntime(options);
     const broadcast = new Broadcast(parts, strategy, this);
-    const mode = cluster === undefined ? new CourseMode(parts, broadcast) : new ClusterMode(parts, broadcast, cluster);
+    const mode = cluster === undefined ? new CourseMode(parts, broadcast) : new DefaultMode(parts, broadcast, cluster);
     this.parts = parts;
     this.broadcast = broadcast;
     this.fileHost = options.fileHost;

@@ -36,13 +36,13 @@ import { EpochOrder, type EpochOrderHost } from './epoch-order.js';
 import { OriginExpiry } from './origin-expiry.js';
 import { RetryFilter } from './retry-filter.js';
 
-/** The parts of `Broadcast` that `ClusterMode` uses. */
-interface ClusterModeHost extends EpochOrderHost {
+/** The parts of `Broadcast` that `DefaultMode` uses. */
+interface DefaultModeHost extends EpochOrderHost {
   readonly membership: Membership | undefined;
 }
 
 /** The rules of one run of a node in the default mode. */
-export class ClusterMode implements Mode {
+export class DefaultMode implements Mode {
   readonly origin: string;
   readonly mayRecoverOwnRumors = false;
   readonly needsPublicationTimes = true;
@@ -60,7 +60,7 @@ export class ClusterMode implements Mode {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly host: ClusterModeHost,
+    private readonly host: DefaultModeHost,
     readonly cluster: string,
   ) {
     const { context, settings } = parts;
