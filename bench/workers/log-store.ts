@@ -1,12 +1,13 @@
 // Creates an on-disk log, without a node, for the `log` benchmark.
 
-import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredEntry } from '../../src/node/storage/log/records.js';
+import { encodeClusterName } from '../../src/wire/cluster-name.js';
 import { handleRequests } from '../harness/handle-requests.js';
 
 const CONTENT = createContent('x'.repeat(150));
@@ -19,7 +20,7 @@ handleRequests({ fill });
 /** Creates a log of the default mode that contains `messages` messages. */
 async function fill({ messages, directory }: { readonly messages: number; readonly directory: string }): Promise<void> {
   const store = openLog(directory);
-  store.setMetadata('cluster', PLAIN_CLUSTER);
+  store.setMetadata('cluster', encodeClusterName(PLAIN_MODE));
   for (let at = 0; at < messages; at++) {
     store.append(message(joinOrigin(`node ${at % ORIGINS}`, EPOCH), Math.floor(at / ORIGINS) + 1));
     if (at % 10_000 !== 9_999) continue;

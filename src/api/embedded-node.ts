@@ -8,7 +8,6 @@ import { fromVersionVector, toVersionVector, type VersionVector } from '../../cl
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
-import { toModeOptions } from '../core/protocol/cluster.js';
 import {
   ATTRIBUTE_NAMES,
   type AttributeName,
@@ -22,6 +21,7 @@ import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Member } from '../core/protocol/member.js';
+import { toModeOptions } from '../core/protocol/node-mode.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
 import { checkPlainText, plainTextRequiredError, validateAttribute } from '../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
@@ -230,7 +230,7 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /** Name of the node's cluster. Undefined if the node belongs to no cluster. */
   get cluster(): string | undefined {
-    return this.udp.query((node) => toModeOptions(node.cluster).cluster);
+    return this.udp.query((node) => toModeOptions(node.mode).cluster);
   }
 
   /** The address at which peers reach the node, as `ip:port`. */
@@ -267,7 +267,7 @@ export class EmbeddedNode implements AsyncDisposable {
         this.udp.command(({ services }) => services.sendBestEffort(content, message.destination));
         return this.toMessage(toBestEffortEntry(message, undefined, this.udp.clock.now()));
       }
-      if (this.udp.query((node) => node.cluster === undefined)) checkPlainText(content);
+      if (this.udp.query((node) => node.mode.kind === 'course')) checkPlainText(content);
       await this.udp.ready();
       if (destination !== undefined) await awaitRoute(this.udp, { content, destination });
       const publish = (): VisibleEntry =>
@@ -305,10 +305,10 @@ export class EmbeddedNode implements AsyncDisposable {
    * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node discards messages before the caller reads them.
    */
   watch({ from = 'now', topic = '', signal }: EmbeddedWatchOptions = {}): AsyncGenerator<Message, void> {
-    const { log, cluster } = this.udp.query((node) => node);
+    const { log, mode } = this.udp.query((node) => node);
     if (topic !== '')
       withPublicErrors(() => {
-        if (cluster === undefined) throw plainTextRequiredError();
+        if (mode.kind === 'course') throw plainTextRequiredError();
         validateAttribute('topic', topic);
       });
     return this.follow(from === 'now' ? log.end + 1 : from, Number.POSITIVE_INFINITY, topic || undefined, signal);

@@ -44,7 +44,7 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   }
 
   get supportsTopics(): boolean {
-    return this.control.query((node) => node.cluster !== undefined);
+    return this.control.query((node) => node.mode.kind !== 'course');
   }
 
   /** Returns the resume token for a client that has read all entries before `position`. */

@@ -4,6 +4,7 @@
 
 import type { Content } from './protocol/content.js';
 import type { DropReason } from './protocol/events.js';
+import type { NodeMode } from './protocol/node-mode.js';
 import type { Dialect, HistoryRange, Packet, Rumor, Status, StatusContent } from './protocol/packet.js';
 import type { Peer } from './protocol/peer.js';
 import type { RumorRun } from './protocol/rumor-run.js';
@@ -13,10 +14,7 @@ import type { OriginPolicy } from './rumors/rumor-store.js';
 
 /** The rules of one mode at one node. The optional methods are notifications that a mode may not need. */
 export interface Mode extends OriginPolicy {
-  /**
-   * Internal cluster name, which only hosts need: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode.
-   */
-  readonly cluster: string | undefined;
+  readonly kind: NodeMode['kind'];
   /** The origin of the rumors that this node publishes. */
   readonly origin: string;
 

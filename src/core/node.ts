@@ -28,13 +28,13 @@ import { CourseMode } from './modes/course-mode.js';
 import { DefaultMode } from './modes/default-mode.js';
 import type { Peers } from './peers/peers.js';
 import { type PeerInfo } from './peers/peers.js';
-import { isNamedCluster } from './protocol/cluster.js';
 import { type Content, createContent } from './protocol/content.js';
 import type { Context, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason } from './protocol/events.js';
 import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
 import type { MemberUpdate } from './protocol/member.js';
+import type { NodeMode } from './protocol/node-mode.js';
 import {
   Capability,
   type Checkpoint,
@@ -78,6 +78,7 @@ type PeerPacket = Exclude<Packet, LinkPacket | MemberUpdate>;
  * ```
  */
 export class Node {
+  readonly mode: NodeMode;
   private readonly parts: NodeRuntime;
   private readonly broadcast: Broadcast;
   private readonly simpleMode: SimpleMode | undefined;
@@ -92,12 +93,16 @@ export class Node {
   declare private startupCheck: StartupCheck | undefined;
 
   constructor(options: NodeOptions) {
-    const { cluster, simple, storage, strategy = BUILT_IN_STRATEGIES.mongering } = options;
-    if (cluster === undefined && options.membership !== undefined)
+    const { simple, storage, strategy = BUILT_IN_STRATEGIES.mongering } = options;
+    if (options.mode.kind === 'course' && options.membership !== undefined)
       throw invalidSetting('membership requires a cluster name');
     const parts = new NodeRuntime(options);
     const broadcast = new Broadcast(parts, strategy, this);
-    const mode = cluster === undefined ? new CourseMode(parts, broadcast) : new DefaultMode(parts, broadcast, cluster);
+    const mode =
+      options.mode.kind === 'course'
+        ? new CourseMode(parts, broadcast)
+        : new DefaultMode(parts, broadcast, options.mode.kind);
+    this.mode = options.mode;
     this.parts = parts;
     this.broadcast = broadcast;
     this.fileHost = options.fileHost;
@@ -480,11 +485,6 @@ export class Node {
     return this.parts.origin;
   }
 
-  /** Name of the node's cluster: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. */
-  get cluster(): string | undefined {
-    return this.parts.mode.cluster;
-  }
-
   /** Whether the node runs in simple mode instead of gossiping. */
   get simple(): boolean {
     return this.simpleMode !== undefined;
@@ -533,7 +533,7 @@ export class Node {
    */
   get maxNeighborCount(): number {
     const { peers, settings } = this.parts;
-    if (!isNamedCluster(this.cluster)) return peers.count;
+    if (this.mode.kind !== 'cluster') return peers.count;
     return this.membership === undefined ? Number.POSITIVE_INFINITY : Math.max(peers.count, settings.maxNeighbors);
   }
 

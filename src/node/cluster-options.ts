@@ -1,7 +1,7 @@
-// Derives a node's mode, cluster name and membership from its options. The library and `peerster node` share the rules.
+// Derives a node's mode and membership from its options. The library and `peerster node` share the rules.
 
-import { PLAIN_CLUSTER } from '../core/protocol/cluster.js';
 import { invalidSetting } from '../core/protocol/errors.js';
+import { COURSE_MODE, clusterMode, type NodeMode, PLAIN_MODE } from '../core/protocol/node-mode.js';
 import { courseRequiredError, DEFAULT_CLUSTER, validateClusterName } from './option-checks.js';
 
 /** The options that determine which other nodes a node can gossip with. See docs/concepts/clusters.md. */
@@ -42,8 +42,7 @@ export function findClusterName({ cluster, join = [], clusterKey }: ClusterOptio
 }
 
 /**
- * Returns whether a node runs membership, and its internal cluster name, which is `PLAIN_CLUSTER` by default and
- * undefined in the course mode.
+ * Returns a node's mode, and whether the node runs membership.
  *
  * @param courseFeature The result of `findCourseFeature` for the node.
  * @throws PeersterError with code INVALID_SETTING if the cluster name is invalid or the options conflict.
@@ -52,7 +51,7 @@ export function resolveClusterOptions(
   options: ClusterOptions,
   hasPeers: boolean,
   courseFeature: string | undefined,
-): { readonly cluster: string | undefined; readonly membership: boolean } {
+): { readonly mode: NodeMode; readonly membership: boolean } {
   const { course, join = [], tags = {} } = options;
   const name = findClusterName(options);
   const hasSeeds = join.length > 0;
@@ -70,11 +69,10 @@ export function resolveClusterOptions(
     throw invalidSetting(
       `--tag requires membership; add ${name === undefined ? JOIN_ADVICE : '--join=HOST:PORT, or --membership'}`,
     );
-  if (name === undefined)
-    return { cluster: course || courseFeature !== undefined ? undefined : PLAIN_CLUSTER, membership };
-  validateClusterName(name);
-  if (courseFeature !== undefined) throw courseRequiredError(courseFeature, name);
-  return { cluster: name, membership };
+  if (name === undefined) return { mode: course || courseFeature !== undefined ? COURSE_MODE : PLAIN_MODE, membership };
+  const mode = clusterMode(validateClusterName(name));
+  if (courseFeature !== undefined) throw courseRequiredError(courseFeature, mode);
+  return { mode, membership };
 }
 
 const JOIN_ADVICE = '--join=HOST:PORT (the first member uses its own gossip address)';

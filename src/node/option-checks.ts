@@ -2,8 +2,8 @@
 // runs these checks too, so this file must not use Node.js modules.
 
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../core/dissemination/built-in-strategies.js';
-import { CLUSTER_NAME_PATTERN, isNamedCluster, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
 import { invalidRequest, invalidSetting, type PeersterError } from '../core/protocol/errors.js';
+import type { NodeMode } from '../core/protocol/node-mode.js';
 import type { Settings } from '../core/protocol/settings.js';
 import {
   SETTING_DEFINITIONS,
@@ -13,13 +13,14 @@ import {
   type UncheckedSettings,
 } from '../core/protocol/settings.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
+import { isClusterName, MAX_CLUSTER_NAME_BYTES } from '../wire/cluster-name.js';
 
 /** The cluster of a node that has seeds or a cluster key but no cluster name. */
 export const DEFAULT_CLUSTER = 'default';
 
 /** Returns `name` if it is a valid cluster name, and throws INVALID_SETTING otherwise. */
 export function validateClusterName(name: string): string {
-  if (typeof name === 'string' && isNamedCluster(name) && CLUSTER_NAME_PATTERN.test(name)) return name;
+  if (typeof name === 'string' && isClusterName(name)) return name;
   throw invalidSetting(
     `invalid cluster name ${JSON.stringify(name).slice(0, 80)}: must be 1 to ${MAX_CLUSTER_NAME_BYTES} ASCII letters, digits, ".", "_" or "-", starting with a letter or digit`,
   );
@@ -32,18 +33,18 @@ export function findCourseFeature({ extensions }: Partial<Settings>, isSimple: b
 }
 
 /** Returns the INVALID_SETTING error for a feature of the course mode in a cluster or in a network of plain nodes. */
-export function courseRequiredError(feature: string, cluster: string): PeersterError {
+export function courseRequiredError(feature: string, mode: NodeMode): PeersterError {
   return invalidSetting(
-    isNamedCluster(cluster)
-      ? `${feature} is not supported in cluster "${cluster}" because it requires the course mode; remove it or the cluster options`
+    mode.kind === 'cluster'
+      ? `${feature} is not supported in cluster "${mode.name}" because it requires the course mode; remove it or the cluster options`
       : `${feature} requires the course mode; create the network with the "course" option (--course)`,
   );
 }
 
-/** Throws INVALID_SETTING if this configuration requires the course mode but `cluster` is defined. */
-export function validateModeFeatures(cluster: string | undefined, changes: Partial<Settings>, isSimple: boolean): void {
+/** Throws INVALID_SETTING if this configuration requires the course mode but `mode` is another mode. */
+export function validateModeFeatures(mode: NodeMode, changes: Partial<Settings>, isSimple: boolean): void {
   const feature = findCourseFeature(changes, isSimple);
-  if (cluster !== undefined && feature !== undefined) throw courseRequiredError(feature, cluster);
+  if (mode.kind !== 'course' && feature !== undefined) throw courseRequiredError(feature, mode);
 }
 
 /**

@@ -9,18 +9,18 @@
 // The high four bits of the format are the protocol version minus one, and the low four bits are the datagram type (N8).
 
 import {
-  CLUSTER_NAME_PATTERN,
   CLUSTER_PROTOCOL_VERSION,
   type ClusterHeader,
   formatOf,
-  hasOtherVersion,
-  MAX_CLUSTER_NAME_BYTES,
   PACKET_TYPE,
   typeOfFormat,
   VERSION_NOTICE_TYPE,
+  versionOfFormat,
 } from '../core/protocol/cluster.js';
 import type { NodeEvent } from '../core/protocol/events.js';
+import type { NodeMode } from '../core/protocol/node-mode.js';
 import type { Peer } from '../core/protocol/peer.js';
+import { CLUSTER_NAME_PATTERN, encodeClusterName, MAX_CLUSTER_NAME_BYTES } from './cluster-name.js';
 import { EncryptedFormat, type EncryptedKind, followsHello, kindByFormat } from './encryption/format.js';
 import { type Envelope, isBarePacket, readEnvelope } from './envelope.js';
 
@@ -40,6 +40,11 @@ export function encryptedKindOf(datagram: Uint8Array): EncryptedKind | undefined
   return datagram[0] === CLUSTER_MARKER ? kindByFormat(datagram) : undefined;
 }
 
+/** Returns whether a header is from a node in `mode` but has a protocol version that this release does not support. */
+export function hasOtherVersion(header: ClusterHeader, mode: NodeMode): boolean {
+  return header.cluster === encodeClusterName(mode) && versionOfFormat(header.format) !== CLUSTER_PROTOCOL_VERSION;
+}
+
 function headerEnd(datagram: Uint8Array): number {
   if (datagram[0] !== CLUSTER_MARKER || followsHello(datagram)) return 0;
   const length = datagram[2] ?? 0;
@@ -48,39 +53,39 @@ function headerEnd(datagram: Uint8Array): number {
 }
 
 /**
- * Checks whether a node in `cluster` may decode a datagram, or decrypt it if the node has a cluster key. Returns
+ * Checks whether a node in `mode` may decode a datagram, or decrypt it if the node has a cluster key. Returns
  * undefined if it may, and otherwise the event that reports the drop.
  */
 export function checkClusterHeader(
   datagram: Uint8Array,
-  cluster: string | undefined,
+  mode: NodeMode,
   from: Peer,
   hasKey = false,
 ): NodeEvent | undefined {
   const envelope = readEnvelope(datagram);
-  if (envelope !== undefined) return checkEnvelope(envelope, cluster, from, datagram.length, hasKey);
+  if (envelope !== undefined) return checkEnvelope(envelope, mode, from, datagram.length, hasKey);
   const hasMarker = datagram[0] === CLUSTER_MARKER;
   const isNameless = hasMarker && followsHello(datagram);
-  if (hasKey ? isNameless : cluster === undefined && !hasMarker) return undefined;
+  if (hasKey ? isNameless : mode.kind === 'course' && !hasMarker) return undefined;
   const header = readClusterHeader(datagram);
   const dropped = { kind: 'dropped', from, bytes: datagram.length } as const;
   if (isNameless) return { ...dropped, reason: 'no-key' };
   if (header === undefined) return { ...dropped, reason: isBarePacket(datagram) ? 'wrong-cluster' : 'malformed' };
-  if (header.cluster !== cluster) return { ...dropped, reason: 'wrong-cluster', header };
+  if (header.cluster !== encodeClusterName(mode)) return { ...dropped, reason: 'wrong-cluster', header };
   if (header.format === EncryptedFormat.hello) return hasKey ? undefined : { ...dropped, reason: 'no-key', header };
   if (!hasKey) return { ...dropped, reason: 'unknown-kind', header };
   // Anyone can forge a header, so the encryption layer authenticates another version before reporting it.
-  return hasOtherVersion(header, cluster) ? undefined : { ...dropped, reason: 'unknown-kind' };
+  return hasOtherVersion(header, mode) ? undefined : { ...dropped, reason: 'unknown-kind' };
 }
 
 function checkEnvelope(
   envelope: Envelope,
-  cluster: string | undefined,
+  mode: NodeMode,
   from: Peer,
   bytes: number,
   hasKey: boolean,
 ): NodeEvent | undefined {
-  const isOwnCluster = envelope.cluster === cluster;
+  const isOwnCluster = envelope.cluster === encodeClusterName(mode);
   if (isOwnCluster && !hasKey && envelope.version === CLUSTER_PROTOCOL_VERSION) return undefined;
   const format = formatOf(envelope.version, envelope.isNotice ? VERSION_NOTICE_TYPE : PACKET_TYPE);
   const reason = !isOwnCluster ? 'wrong-cluster' : hasKey ? 'unencrypted' : 'unknown-kind';

@@ -7,11 +7,12 @@
 // encryption/encryption-layer.ts.
 
 import { Node, type NodeOptions } from '../core/node.js';
-import { hasOtherVersion, PACKET_TYPE, typeOfFormat } from '../core/protocol/cluster.js';
+import { PACKET_TYPE, typeOfFormat } from '../core/protocol/cluster.js';
 import type { ClockWarning, ExpiredAddress, Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { LIMITS, type LimitName, SAFE_PACKET_BYTES, STANDARD_BUNDLE_BYTES } from '../core/protocol/limits.js';
+import type { NodeMode } from '../core/protocol/node-mode.js';
 import {
   Capability,
   type Checkpoint,
@@ -20,7 +21,7 @@ import {
   type Rumor,
   type TreeStatus,
 } from '../core/protocol/packet.js';
-import { checkClusterHeader } from './cluster-header.js';
+import { checkClusterHeader, hasOtherVersion } from './cluster-header.js';
 import {
   type Bundle,
   bundle,
@@ -61,17 +62,16 @@ export class Endpoint implements Outbox {
   private versionNoticeSentAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: EndpointOptions) {
-    const { cluster, encryption, address } = options;
-    this.overheadBytes = datagramOverheadBytes(cluster, encryption !== undefined);
+    const { mode, encryption, address } = options;
+    this.overheadBytes = datagramOverheadBytes(mode, encryption !== undefined);
     this.sendQueue = new SendQueue(
       (packet, bytes, to) => this.sendWhole(packet, bytes, to),
       () => this.paths,
     );
     this.node = new Node({ ...options, outbox: this });
     if (encryption === undefined) return;
-    if (cluster === undefined) throw invalidSetting('a cluster key requires a cluster name');
     const transmit = this.transmit.bind(this);
-    this.encryption = new EncryptionLayer(this.node.context, { ...encryption, cluster, address, transmit });
+    this.encryption = new EncryptionLayer(this.node.context, { ...encryption, mode, address, transmit });
   }
 
   /**
@@ -81,7 +81,7 @@ export class Endpoint implements Outbox {
   onDatagram(bytes: Uint8Array, from: Peer, now: number): void {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     if (this.encryption === undefined) {
-      const rejection = checkClusterHeader(bytes, this.options.cluster, from);
+      const rejection = checkClusterHeader(bytes, this.options.mode, from);
       if (rejection !== undefined) return this.reject(rejection, now);
       if (bytes.length > LIMITS.datagramBytes) return this.drop('oversize', from, bytes.length);
       return this.onPlaintext(withoutEnvelope(bytes), from, bytes.length, now);
@@ -97,7 +97,7 @@ export class Endpoint implements Outbox {
     this.emit(event);
     if (event.kind !== 'dropped' || event.header === undefined) return;
     const { header, from } = event;
-    if (!hasOtherVersion(header, this.options.cluster) || typeOfFormat(header.format) !== PACKET_TYPE) return;
+    if (!hasOtherVersion(header, this.options.mode) || typeOfFormat(header.format) !== PACKET_TYPE) return;
     if (now - this.versionNoticeSentAt < MIN_VERSION_NOTICE_INTERVAL_MS) return;
     this.versionNoticeSentAt = now;
     this.options.host.send(createVersionNotice(header.cluster), from);
@@ -120,7 +120,7 @@ export class Endpoint implements Outbox {
 
   /** Sends an encoded packet in one datagram. */
   private sendWhole(packet: WirePacket, bytes: Uint8Array, to: Peer): void {
-    if (this.encryption === undefined) this.transmit(withEnvelope(bytes, this.options.cluster), to, packet);
+    if (this.encryption === undefined) this.transmit(withEnvelope(bytes, this.options.mode), to, packet);
     else this.encryption.send(packet, bytes, to);
   }
 
@@ -203,10 +203,8 @@ export class Endpoint implements Outbox {
 }
 
 /** Returns the maximum number of bytes by which a datagram is larger than the packet that it carries. */
-export function datagramOverheadBytes(cluster: string | undefined, isEncrypted: boolean): number {
-  return isEncrypted
-    ? ENCRYPTION_OVERHEAD_BYTES
-    : sizeWithEnvelope(LIMITS.datagramBytes, cluster) - LIMITS.datagramBytes;
+export function datagramOverheadBytes(mode: NodeMode, isEncrypted: boolean): number {
+  return isEncrypted ? ENCRYPTION_OVERHEAD_BYTES : sizeWithEnvelope(LIMITS.datagramBytes, mode) - LIMITS.datagramBytes;
 }
 
 /**

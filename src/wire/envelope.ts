@@ -6,7 +6,9 @@
 // an envelope, Peerster skips these fields too, because a student's node may use their numbers for its own purposes.
 // Only the outermost packet of a datagram can be an envelope, so decoding never recurses.
 
-import { CLUSTER_NAME_PATTERN, CLUSTER_PROTOCOL_VERSION } from '../core/protocol/cluster.js';
+import { CLUSTER_PROTOCOL_VERSION } from '../core/protocol/cluster.js';
+import type { NodeMode } from '../core/protocol/node-mode.js';
+import { CLUSTER_NAME_PATTERN, encodeClusterName } from './cluster-name.js';
 import { bytesFieldSize, ProtobufReader, uintFieldSize, WireType, writeTextField, writeUintField } from './protobuf.js';
 import { allocateDatagram, prependSpace } from './slab.js';
 
@@ -67,19 +69,21 @@ export function withoutEnvelope(datagram: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the datagram that carries an encoded packet in `cluster`. In the course mode, this is the packet itself. The
+ * Returns the datagram that carries an encoded packet of a node in `mode`. In the course mode, this is the packet itself. The
  * datagram may share memory with the packet in any mode.
  */
-export function withEnvelope(packet: Uint8Array, cluster: string | undefined): Uint8Array {
+export function withEnvelope(packet: Uint8Array, mode: NodeMode): Uint8Array {
+  const cluster = encodeClusterName(mode);
   if (cluster === undefined) return packet;
-  const datagram = prependSpace(packet, sizeWithEnvelope(packet.length, cluster) - packet.length);
+  const datagram = prependSpace(packet, sizeWithEnvelope(packet.length, mode) - packet.length);
   // The packet is already in place, so its field needs only the tag and the length.
   writeUintField(datagram, writeTextField(datagram, 0, CLUSTER_TAG, cluster), PACKET_TAG, packet.length);
   return datagram;
 }
 
 /** Returns the size of the datagram that `withEnvelope` creates for a packet of `packetBytes` bytes. */
-export function sizeWithEnvelope(packetBytes: number, cluster: string | undefined): number {
+export function sizeWithEnvelope(packetBytes: number, mode: NodeMode): number {
+  const cluster = encodeClusterName(mode);
   return cluster === undefined ? packetBytes : bytesFieldSize(cluster.length) + bytesFieldSize(packetBytes);
 }
 

@@ -1,6 +1,6 @@
 // Formats the output of `explain` as text, either as a one-line summary or as a field-by-field listing.
 
-import { isNamedCluster } from '../core/protocol/cluster.js';
+import { decodeClusterName } from './cluster-name.js';
 import { type EncryptedDatagram, type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
 import { describeJsonMessage, type JsonPacket, parseJsonPacket } from './json-packets.js';
 
@@ -120,8 +120,9 @@ function dialectLine({ senderDialect, capabilities, dialect }: Explanation): str
 }
 
 function dispositionLine({ disposition, cluster }: Explanation): string {
-  const receivers = isNamedCluster(cluster) ? ` in cluster "${cluster}"` : ' by plain nodes';
+  const mode = decodeClusterName(cluster);
+  const receivers = mode.kind === 'cluster' ? ` in cluster "${mode.name}"` : ' by plain nodes';
   return disposition.dropped
     ? `dropped: ${disposition.reason}: ${disposition.message}`
-    : `accepted${cluster === undefined ? '' : receivers}: ${disposition.kind}`;
+    : `accepted${mode.kind === 'course' ? '' : receivers}: ${disposition.kind}`;
 }

@@ -6,6 +6,7 @@ import { toPublicContent } from '../../src/core/protocol/content.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -220,6 +221,7 @@ function idleNode(): Node {
   const outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
   const addressing = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };
   return new Node({
+    mode: COURSE_MODE,
     name: 'ann',
     settings: DEFAULT_SETTINGS,
     random: new Random(1),

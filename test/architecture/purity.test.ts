@@ -84,7 +84,7 @@ describe('deterministic modules', () => {
         const peer = { host: '127.0.0.1', port: 5001 };
         const node = new Node({
           name: 'Ann', settings: DEFAULT_SETTINGS, random: new Random(1), secureRandom: 'seeded', outbox, simple: false, isSelf: () => false,
-          address: '127.0.0.1:5000', peers: [peer], now: 0,
+          address: '127.0.0.1:5000', peers: [peer], now: 0, mode: { kind: 'course' },
         });
         node.advanceTo(1000).publish('hello');
         node.endIteration();

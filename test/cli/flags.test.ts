@@ -12,7 +12,6 @@ import {
 import { integerParser } from '../../src/cli/commander-command.js';
 import { UsageError } from '../../src/cli/io.js';
 import { createNodeParser } from '../../src/cli/node/flags.js';
-import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
 import { FakeIo, run } from './fake-io.js';
 import { parseFlags, parseNodeFlags } from './support/parse-flags.js';
 
@@ -424,7 +423,7 @@ describe('the cluster flags of peerster node', () => {
   });
 
   test('rejects the cluster name of plain nodes', () => {
-    expect(() => parseNode(`--cluster=${PLAIN_CLUSTER}`)).toThrow('invalid cluster name');
+    expect(() => parseNode('--cluster=_')).toThrow('invalid cluster name');
   });
 
   test('prints status lines only in the course mode or with -output', () => {

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { NetworkOptions } from '../../clients/typescript/src/index.js';
-import { isCourseMode } from '../../src/testbed/scenario/scenario.js';
+import { modeOf } from '../../src/testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../src/testbed/scenario/strategy.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { openNetwork } from '../support/open-network.js';
@@ -54,7 +54,7 @@ describe('the choice of the mode', () => {
     ['profile: 2019', true],
     ['overrides: [{ nodes: n2, settings: { extensions: false } }]', true],
   ] as const)('the network file key "%s" selects course %s', ([key, course]) => {
-    expect(isCourseMode(parseNetworkFile(`nodes: 2\ntopology: line\n${key}`, 'file'))).toBe(course);
+    expect(modeOf(parseNetworkFile(`nodes: 2\ntopology: line\n${key}`, 'file')).kind === 'course').toBe(course);
   });
 
   test('a network file in which a setting implies the course mode gets a note, or an error if it refuses that mode', () => {

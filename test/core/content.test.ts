@@ -8,6 +8,7 @@ import {
   toPublicContent,
 } from '../../src/core/protocol/content.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { type MessageRumor, rumor } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
@@ -28,7 +29,8 @@ function message(payload: string | Uint8Array, topic = '', { id = 1, requestId =
   return rumor(joinOrigin('Ann', '1'.repeat(16)), id, content, undefined, fields);
 }
 
-const member = (): NodeHarness => new NodeHarness({ cluster: 'red', peers: [a], settings: { extensions: 1 } });
+const member = (): NodeHarness =>
+  new NodeHarness({ mode: clusterMode('red'), peers: [a], settings: { extensions: 1 } });
 
 describe('the encoding of content', () => {
   test('every byte value and the topic survive the codec, and generated code reads the same values', () => {

@@ -4,6 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import { epochOf, joinOrigin, nodeNameOf } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import {
   type ClusterFields,
   type HistoryRange,
@@ -30,7 +31,7 @@ const ann = (run: number): string => joinOrigin('Ann', epoch(run));
 
 function member(options: NodeHarnessOptions = {}): NodeHarness {
   return new NodeHarness({
-    cluster: 'red',
+    mode: clusterMode('red'),
     peers: [a, b],
     ...options,
     settings: { extensions: 1, ...options.settings },
@@ -196,7 +197,7 @@ describe('forged packets from an unvalidated address', () => {
 
 describe('a restarted member', () => {
   const start = (disk: TestLogDisk, run: number) =>
-    new StorageHarness(disk, { seed: run, cluster: 'red', epoch: epoch(run) });
+    new StorageHarness(disk, { seed: run, mode: clusterMode('red'), epoch: epoch(run) });
 
   test('publishes from ID 1 without waiting for its peers', () => {
     const { node } = member({ settings: { idRecoveryTimeout: 200 } });

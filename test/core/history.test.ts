@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { Capability, type HistoryRange, historyPacket, type Packet, rumor } from '../../src/core/protocol/packet.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
@@ -71,7 +72,7 @@ function claimStart(node: NodeHarness, from: Peer, ranges: HistoryRange[]): Node
 describe.each<[string, NodeHarnessOptions]>([
   ['mongering', {}],
   ['trees', { strategy: BUILT_IN_STRATEGIES.tree }],
-  ['a cluster', { cluster: 'test', strategy: BUILT_IN_STRATEGIES.tree }],
+  ['a cluster', { mode: clusterMode('test'), strategy: BUILT_IN_STRATEGIES.tree }],
 ])('history with %s', (_name, defaults) => {
   test('a joiner skips to the history start of its only neighbor and receives new messages', () => {
     const network = new Network(defaults);
@@ -163,7 +164,7 @@ describe('history', () => {
   test('a node believes a discovered peer only in a cluster', () => {
     expect(idsOf(claimStart(extended(), b, range(5, 6)))).toEqual([]);
     expect(idsOf(claimStart(extended({ peers: [] }), b, range(5, 6)))).toEqual([]);
-    expect(idsOf(claimStart(extended({ cluster: 'test' }), b, range(5, 6)))).toEqual(['1-4 unavailable']);
+    expect(idsOf(claimStart(extended({ mode: clusterMode('test') }), b, range(5, 6)))).toEqual(['1-4 unavailable']);
   });
 
   /** Lets time pass while `a` has discarded the first messages, and `b` offers `offered` without sending it. */

@@ -4,6 +4,7 @@ import type { DisseminationFactory } from '../../src/core/dissemination/built-in
 import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { ClockWarning, Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
+import { COURSE_MODE, type NodeMode } from '../../src/core/protocol/node-mode.js';
 import {
   isRumor,
   isStatusPacket,
@@ -32,7 +33,7 @@ export interface NodeHarnessOptions {
   readonly name?: string;
   readonly peers?: readonly Peer[];
   readonly simple?: boolean;
-  readonly cluster?: string | undefined;
+  readonly mode?: NodeMode | undefined;
   readonly strategy?: DisseminationFactory;
   readonly seed?: number;
   readonly clockOffsetMs?: number;
@@ -120,7 +121,7 @@ export class NodeHarness {
       fileHost: options.fileHost,
       outbox,
       simple: options.simple ?? false,
-      cluster: options.cluster,
+      mode: options.mode ?? COURSE_MODE,
       strategy: options.strategy,
       address: '10.0.0.1:5000',
       peers: options.peers ?? [],

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { ALL_ORIGINS, Capability, isRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
@@ -111,7 +112,7 @@ describe('expiring origins', () => {
 
   function member(name: string, other: Peer, settings: NodeHarnessOptions['settings'] = {}): NodeHarness {
     const defaults = { extensions: 1, antiEntropy: 1_000, originExpiry: AGE_MS };
-    return new NodeHarness({ name, cluster: 'test', peers: [other], settings: { ...defaults, ...settings } });
+    return new NodeHarness({ name, mode: clusterMode('test'), peers: [other], settings: { ...defaults, ...settings } });
   }
 
   function message(id: number, at: number) {
@@ -159,7 +160,7 @@ describe('expiring origins', () => {
 
   function smallMember(maxLogEntries: number): NodeHarness {
     const settings = { extensions: 1, antiEntropy: 1_000, originExpiry: AGE_MS, maxLogEntries };
-    return new NodeHarness({ cluster: 'test', memory: MEMORY, peers: [a, c], settings });
+    return new NodeHarness({ mode: clusterMode('test'), memory: MEMORY, peers: [a, c], settings });
   }
 
   test('a full table evicts a silent origin for a new origin, and reports the limit', () => {

@@ -13,6 +13,7 @@ import {
   SHORT_STAMP_RANGE,
 } from '../../src/core/protocol/link-packet.js';
 import { type MemberRecord, memberUpdate } from '../../src/core/protocol/member.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
@@ -25,7 +26,7 @@ const HELLO = handshake(HandshakeType.hello, MIN_STAMP, MIN_STAMP);
 
 function member(seeds: readonly string[] = [], options: NodeHarnessOptions = {}): NodeHarness {
   return new NodeHarness({
-    cluster: 'red',
+    mode: clusterMode('red'),
     epoch: OWN_EPOCH,
     membership: { seeds, tags: {}, isSeed: false },
     ...options,

@@ -2,9 +2,9 @@
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import {
   ALL_ORIGINS,
   Capability,
@@ -275,7 +275,7 @@ describe('the anti-amplification limit', () => {
     test("a plain node sends an unvalidated peer the newest rumor of the requester's latest epoch", () => {
       const newest = rumor(joinOrigin('Ann', '0123456789abcdef'), 1, 'x');
       const node = new NodeHarness({
-        cluster: PLAIN_CLUSTER,
+        mode: PLAIN_MODE,
         peers: [configuredPeer],
         settings: { amplificationLimit: 3 },
       });

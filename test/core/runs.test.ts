@@ -6,6 +6,7 @@ import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strat
 import { strategyFactoryFromFunction } from '../../src/core/dissemination/custom-strategy.js';
 import { createContent, NO_ATTRIBUTES } from '../../src/core/protocol/content.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { type Rumor, routeRumor, rumor, treeStatus } from '../../src/core/protocol/packet.js';
 import { NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
 
@@ -34,7 +35,7 @@ describe('receiving a bundle', () => {
     return { log: harness.log, routes: harness.node.routes.list(), sent: harness.takeSent(), events };
   }
 
-  describe.each([{}, { cluster: 'c', settings: { originExpiry: 0 } }])('with options %j', (options) => {
+  describe.each([{}, { mode: clusterMode('c'), settings: { originExpiry: 0 } }])('with options %j', (options) => {
     test.each([
       ['consecutive rumors', messages('Ann', 2, 3, 4)],
       ['a duplicate and a gap', messages('Ann', 1, 2, 3, 3, 5, 6)],
@@ -73,7 +74,7 @@ describe('receiving a bundle', () => {
 
 describe('publishing a batch', () => {
   test('the messages of a batch get consecutive IDs and request indexes', () => {
-    const harness = new NodeHarness({ peers: [a], cluster: 'c' });
+    const harness = new NodeHarness({ peers: [a], mode: clusterMode('c') });
     const contents = ['x', 'y', 'z'].map((text) => createContent(text));
     expect(harness.run((node) => node.publishBatch(contents, { requestId: 'r', index: 5 }))).toBe(2);
     expect(harness.takeRumors().map(({ rumor: { id, cluster } }) => [id, cluster?.requestIndex])).toEqual([

@@ -176,8 +176,8 @@ export const MUTANTS = [
   {
     name: 'history-plain-nodes-reuse-ids',
     file: 'src/testbed/scenario/scenario.ts',
-    find: '(scenario.cluster ?? PLAIN_CLUSTER)',
-    replace: 'scenario.cluster',
+    find: 'isCourseImplied ? COURSE_MODE : PLAIN_MODE',
+    replace: 'COURSE_MODE',
     testFile: 'test/simulation/swarm.test.ts',
   },
   {

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { DropReason } from '../../src/core/protocol/events.js';
+import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -27,12 +28,13 @@ class TestNetwork {
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 5, max: 5 } },
     ]);
     this.engine = EmulatedEngine.open({
+      mode: COURSE_MODE,
       seed: 1,
       settings: DEFAULT_SETTINGS,
       nodes: names.map((name) => ({ name })),
       links: linksBetween(names.length, links.flat()),
       behavior: this.faults,
-      ...(isCluster && { cluster: 'default', encrypted, membership: { seeds: [] } }),
+      ...(isCluster && { mode: clusterMode('default'), encrypted, membership: { seeds: [] } }),
     });
     this.engine.observe({
       wants: (kind) => kind === 'private' || kind === 'dropped' || kind === 'route-repair',

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DrainReport } from '../../src/core/broadcast/drain.js';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
 import { status } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
@@ -23,7 +24,7 @@ interface Options {
 /** Starts nodes whose datagrams take 20 to 30 ms. Without membership, all nodes are peers of each other. */
 function start(setup: Setup, count: number, { seed = 1, loss = 0, settings = {} }: Options = {}) {
   const conditions = { loss, duplication: 0, delay: { min: 20, max: 30 } };
-  const network = new MemoryNetwork(seed, conditions, setup === 'course' ? undefined : 'test');
+  const network = new MemoryNetwork(seed, conditions, setup === 'course' ? COURSE_MODE : clusterMode('test'));
   const indexes = Array.from({ length: count }, (_, index) => index);
   const spawn = (index: number, changes: Partial<Settings> = {}): MemoryNode =>
     network.spawn({

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { linksBetween } from '../support/graphs.js';
 import { entryAt } from '../support/messages.js';
@@ -23,7 +24,7 @@ function openLine(strategy: 'tree' | 'mongering', disks?: typeof DISKS): Simulat
     links,
     seed: 1,
     settings: settings({}),
-    cluster: 'red',
+    mode: clusterMode('red'),
     strategyFactory: BUILT_IN_STRATEGIES[strategy],
     disks,
   });

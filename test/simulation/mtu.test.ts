@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { IP_UDP_HEADER_BYTES } from '../../src/core/protocol/limits.js';
+import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -29,9 +30,9 @@ function texts(network: Simulator, node: number): readonly string[] {
 }
 
 describe.each([
-  ['without a cluster', undefined],
-  ['in a cluster with the longest name', 'c'.repeat(32)],
-])('a line of three nodes %s', (_, cluster) => {
+  ['without a cluster', COURSE_MODE],
+  ['in a cluster with the longest name', clusterMode('c'.repeat(32))],
+])('a line of three nodes %s', (_, mode) => {
   /** Opens the network and records the size of the largest datagram that is not a probe. */
   function open(linkRule: LinkRule, options: Partial<SimulatorOptions> = {}) {
     const seen = { maxBytes: 0 };
@@ -39,7 +40,7 @@ describe.each([
       links: linksBetween(3, [0, 1, 1, 2]),
       seed: 1,
       settings: DEFAULT_SETTINGS,
-      cluster,
+      mode,
       linkRule,
       observer: {
         onPacket(_at, _from, _to, kind, bytes) {

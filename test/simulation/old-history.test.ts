@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
@@ -32,7 +33,7 @@ function addHistory(member: MemoryNode, from: MemoryNode, runs: number): void {
 describe.each([true, false])('old history (membership: %s)', (hasMembership) => {
   /** Creates two members that have received the history. The options apply to the second member, except the clock. */
   function createCluster(runs: number, { loss = 0, settings = {}, firstClockOffsetMs = 0 } = {}) {
-    const network = new MemoryNetwork(runs, { loss, delay: { min: 2, max: 5 } }, 'test');
+    const network = new MemoryNetwork(runs, { loss, delay: { min: 2, max: 5 } }, clusterMode('test'));
     let starts = 0;
     const start = (index: number, seed: number, changes: Partial<Settings> = {}): MemoryNode => {
       const member = network.spawn({

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -62,6 +63,7 @@ async function restartAndPublish(network: EmulatedEngine, node: number): Promise
 /** Opens a network whose links have a delay of 5 ms. The caller may add faults to `faults` while the network runs. */
 function openNetwork(strategy: 'tree' | 'mongering', topology: string, faults = createFaults()): EmulatedEngine {
   return EmulatedEngine.open({
+    mode: COURSE_MODE,
     seed: 1,
     settings: settings({}),
     nodes: NAMES.map((name) => ({ name })),

@@ -2,12 +2,13 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 
 /** Creates a network in which the nodes with the given indexes are the seeds of every node. */
 function createCluster(seeds: readonly number[], loss = 0) {
-  const network = new MemoryNetwork(1, { loss, duplication: 0, delay: { min: 20, max: 30 } }, 'test');
+  const network = new MemoryNetwork(1, { loss, duplication: 0, delay: { min: 20, max: 30 } }, clusterMode('test'));
   const start = (index: number, settings: Partial<Settings> = {}, areSeedsKnown = () => true): MemoryNode => {
     const others = seeds.filter((seed) => seed !== index).map(String);
     const membership = { seeds: others, tags: {}, isSeed: seeds.includes(index) };

@@ -6,6 +6,7 @@ import type { Node, NodeOptions } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { COURSE_MODE } from '../../src/core/protocol/node-mode.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../src/core/protocol/settings.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
@@ -52,8 +53,8 @@ export class MemoryNetwork {
   constructor(
     readonly seed: number,
     conditions: Partial<LinkConditions> = {},
-    /** The cluster that all nodes belong to, if any. */
-    readonly cluster?: string,
+    /** The mode of all nodes. */
+    readonly mode = COURSE_MODE,
   ) {
     this.conditions = { ...IDEAL_CONDITIONS, ...conditions };
     this.random = new Random(seed).fork('weather');
@@ -227,7 +228,7 @@ export class MemoryNode {
     return new Endpoint({
       name,
       simple: false,
-      cluster: network.cluster,
+      mode: network.mode,
       encryption,
       membership,
       connections: membership && {

@@ -2,7 +2,7 @@
 
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Node } from '../../src/core/node.js';
-import { PLAIN_CLUSTER } from '../../src/core/protocol/cluster.js';
+import { COURSE_MODE, type NodeMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -17,7 +17,7 @@ export interface SimulatorOptions {
   readonly links: Links;
   readonly seed: number;
   readonly settings: Settings;
-  readonly cluster?: string | undefined;
+  readonly mode?: NodeMode | undefined;
   readonly disks?: DiskBehavior | undefined;
   readonly strategyFactory?: DisseminationFactory;
   /** Determines each datagram's delay or loss. By default, every datagram arrives instantly. */
@@ -33,7 +33,7 @@ export interface SimulatorOptions {
 
 /** The options that select each mode with its default strategy. */
 export const MODE_OPTIONS = {
-  default: { cluster: PLAIN_CLUSTER, strategyFactory: BUILT_IN_STRATEGIES.tree },
+  default: { mode: PLAIN_MODE, strategyFactory: BUILT_IN_STRATEGIES.tree },
   course: {},
 } as const;
 export type ModeName = keyof typeof MODE_OPTIONS;
@@ -61,7 +61,7 @@ export class Simulator {
       links,
       seed,
       settings,
-      cluster: options.cluster,
+      mode: options.mode ?? COURSE_MODE,
       storage: options.disks,
       nodes: Array.from({ length: links.nodes }, (_, node) => ({ name: `n${node + 1}` })),
       behavior: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },

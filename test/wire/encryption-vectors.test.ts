@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import type { Peer } from '../../src/core/protocol/context.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { status } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { Timers } from '../../src/core/protocol/timers.js';
@@ -37,7 +38,7 @@ function createLayer(role: Role, transmit: (datagram: Uint8Array) => void): Encr
   const context = { now: 0, timers: new Timers(), settings: DEFAULT_SETTINGS, outbox };
   return new EncryptionLayer(context as unknown as ConstructorParameters<typeof EncryptionLayer>[0], {
     keys: [fromHex(VECTORS.clusterKey)],
-    cluster: VECTORS.cluster,
+    mode: clusterMode(VECTORS.cluster),
     address,
     crypto: { ...NODE_CIPHER_SUITE, randomBytes },
     transmit,

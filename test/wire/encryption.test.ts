@@ -6,6 +6,7 @@ import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strat
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { DropReason } from '../../src/core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../src/core/protocol/limits.js';
+import { clusterMode, type NodeMode } from '../../src/core/protocol/node-mode.js';
 import { rumor, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Timers } from '../../src/core/protocol/timers.js';
@@ -57,7 +58,7 @@ class TappedNetwork extends MemoryNetwork {
 
 interface StationOptions {
   readonly keys?: readonly Uint8Array[];
-  readonly cluster?: string;
+  readonly mode?: NodeMode;
   readonly maxDatagramsPerKey?: number;
   /** The address that the station believes it has. */
   readonly address?: string;
@@ -91,7 +92,7 @@ class Station {
     };
     this.layer = new EncryptionLayer(context as unknown as ConstructorParameters<typeof EncryptionLayer>[0], {
       keys: [OLD],
-      cluster: 'red',
+      mode: clusterMode('red'),
       address: `${network.peer(index).host}:5000`,
       crypto: NODE_CIPHER_SUITE,
       transmit: (bytes, to) => network.send(bytes, network.peer(this.index), to as MemoryPeer),
@@ -368,10 +369,11 @@ describe('an outsider', () => {
   test.for(['at once', 'after the session ended', 'after a restart', 'much later'])(
     'achieves nothing by replaying or reflecting datagrams %s',
     (when) => {
-      const { network, ...peers } = connected({ cluster: 'r' });
-      const stations = [peers.a, peers.b, new Station(network, 2, { cluster: 'r' })];
+      const { network, ...peers } = connected({ mode: clusterMode('r') });
+      const stations = [peers.a, peers.b, new Station(network, 2, { mode: clusterMode('r') })];
       const captured = [...network.captured];
-      if (when === 'after a restart') stations.push(...[0, 1].map((at) => new Station(network, at, { cluster: 'r' })));
+      if (when === 'after a restart')
+        stations.push(...[0, 1].map((at) => new Station(network, at, { mode: clusterMode('r') })));
       if (when === 'much later') network.run(200_000);
       if (when === 'after the session ended') {
         network.tap = () => false;
@@ -512,8 +514,8 @@ describe('an outsider', () => {
     const network = new TappedNetwork(1);
     const a = new Station(network, 0);
     new Station(network, 1, { keys: [NEW] }).send('x', 0);
-    new Station(network, 2, { cluster: 'blue' }).send('x', 0);
-    network.inject(withEnvelope(encode(status([]), 'course'), 'red'), 3, 0);
+    new Station(network, 2, { mode: clusterMode('blue') }).send('x', 0);
+    network.inject(withEnvelope(encode(status([]), 'course'), clusterMode('red')), 3, 0);
     network.inject(encode(status([]), 'course'), 3, 0);
     network.run(10);
     expect(a.drops).toEqual(['wrong-key', 'wrong-cluster', 'unencrypted', 'wrong-cluster']);
@@ -523,7 +525,7 @@ describe('an outsider', () => {
 
 describe('an encrypted cluster', () => {
   function startCluster() {
-    const network = new TappedNetwork(1, { delay: { min: 1, max: 5 } }, 'red');
+    const network = new TappedNetwork(1, { delay: { min: 1, max: 5 } }, clusterMode('red'));
     const encryption = { keys: [OLD], crypto: NODE_CIPHER_SUITE };
     const strategy = BUILT_IN_STRATEGIES.tree;
     const nodes = [0, 1, 2, 3].map((index) =>
@@ -556,7 +558,11 @@ describe('an encrypted cluster', () => {
     network.run(3_000);
     const peers = [...first.node.neighbors];
     const forged = encode(rumor('mallory', 1, 'forged'), 'course');
-    for (const bytes of [forged, withEnvelope(forged, 'red'), ...network.captured.map((each) => each.bytes)])
+    for (const bytes of [
+      forged,
+      withEnvelope(forged, clusterMode('red')),
+      ...network.captured.map((each) => each.bytes),
+    ])
       network.inject(bytes, OUTSIDER, 0);
     network.run(3_000);
     expect([[...first.node.neighbors], first.texts()]).toEqual([peers, []]);
@@ -589,7 +595,7 @@ describe('an encrypted cluster', () => {
 
   test('is reported by a node without a key, which cannot be given one later', () => {
     const { network } = connected();
-    const plain = new MemoryNetwork(1, {}, 'red').spawn({ name: 'plain', index: 0 });
+    const plain = new MemoryNetwork(1, {}, clusterMode('red')).spawn({ name: 'plain', index: 0 });
     for (const { bytes } of network.captured) plain.endpoint.onDatagram(bytes, network.peer(1), 0);
     expect(plain.counters.drops['no-key']).toBe(network.captured.length);
     expect(() => plain.endpoint.setKeys([OLD])).toThrow('started without a key');

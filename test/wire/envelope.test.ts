@@ -1,12 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_CLUSTER_NAME_BYTES } from '../../src/core/protocol/cluster.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { Capability, rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { createClusterWarner } from '../../src/node/logging/cluster-warnings.js';
 import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
+import { decodeClusterName, MAX_CLUSTER_NAME_BYTES } from '../../src/wire/cluster-name.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { datagramOverheadBytes, Endpoint } from '../../src/wire/endpoint.js';
 import { createVersionNotice, readEnvelope, withEnvelope, withoutEnvelope } from '../../src/wire/envelope.js';
@@ -18,20 +19,21 @@ import { PacketCounters } from '../../src/wire/packet-counters.js';
 
 const PEER = { host: '10.0.0.2', port: 5000 };
 const RUMOR = encode(rumor('ann', 1, 'hello'), 'course');
-const RED = withEnvelope(RUMOR, 'red');
+const RED = withEnvelope(RUMOR, clusterMode('red'));
 const [NAME_FIELD, PACKET_FIELD] = [RED.subarray(0, 5), RED.subarray(5)];
 const concat = (...parts: Iterable<number>[]): Uint8Array => Uint8Array.from(parts.flatMap((part) => [...part]));
 const versionField = (version: number): number[] => [0x80, 0x02, version];
 const withHeader = (format: number): Uint8Array => concat([7, format], NAME_FIELD.subarray(1), RUMOR);
 
-/** Delivers one datagram to a new node in `cluster` and returns what the node did. */
+/** Delivers one datagram to a new node whose datagrams carry the name `cluster`, and returns what the node did. */
 function deliver(cluster: string | undefined, datagram: Uint8Array) {
+  const mode = decodeClusterName(cluster);
   const sent: Uint8Array[] = [];
   const warnings: string[] = [];
   const counters = new PacketCounters();
   const endpoint = new Endpoint({
     name: 'bob',
-    cluster,
+    mode,
     settings: settings({}),
     simple: false,
     random: new Random(1),
@@ -43,7 +45,7 @@ function deliver(cluster: string | undefined, datagram: Uint8Array) {
     counters,
     wants: () => true,
     emit: createClusterWarner(
-      cluster,
+      mode,
       (_level, message) => void warnings.push(message),
       () => 0,
     ),
@@ -86,11 +88,11 @@ describe('the cluster envelope', () => {
     ['a header of type 1', 'red', withHeader(0x11), 'malformed', undefined],
     ['a truncated envelope', 'red', RED.subarray(0, -1), 'malformed', undefined],
     ['an invalid name', 'red', RED.with(4, 10), 'malformed', undefined],
-    ['two levels of nesting', 'red', withEnvelope(RED, 'red'), 'unknown-kind', undefined],
+    ['two levels of nesting', 'red', withEnvelope(RED, clusterMode('red')), 'unknown-kind', undefined],
     [
       'an envelope in a fragment',
       'red',
-      withEnvelope(encode(splitPacket(RED)[0] as Fragment, 'course'), 'red'),
+      withEnvelope(encode(splitPacket(RED)[0] as Fragment, 'course'), clusterMode('red')),
       'unknown-kind',
       undefined,
     ],
@@ -103,7 +105,7 @@ describe('the cluster envelope', () => {
     [
       'no room for its envelope',
       'red',
-      withEnvelope(new Uint8Array(LIMITS.datagramBytes), 'red'),
+      withEnvelope(new Uint8Array(LIMITS.datagramBytes), clusterMode('red')),
       'oversize',
       undefined,
     ],
@@ -133,14 +135,14 @@ describe('the cluster envelope', () => {
     [16_384, 7],
   ] as const)('a packet of %d bytes grows by %d bytes in a cluster with a one-letter name', ([size, overhead]) => {
     const packet = new Uint8Array(size).fill(1);
-    const datagram = withEnvelope(packet, 'a');
+    const datagram = withEnvelope(packet, clusterMode('a'));
     expect([datagram.length, withoutEnvelope(datagram)]).toEqual([size + overhead, packet]);
-    expect(overhead).toBeLessThanOrEqual(datagramOverheadBytes('a', false));
+    expect(overhead).toBeLessThanOrEqual(datagramOverheadBytes(clusterMode('a'), false));
   });
 
   test('deeply nested envelopes do not overflow the stack', () => {
     let bytes = RUMOR;
-    while (bytes.length < 30_000) bytes = withEnvelope(bytes, 'a');
+    while (bytes.length < 30_000) bytes = withEnvelope(bytes, clusterMode('a'));
     expect(decode(bytes, 'course')).toBe('unknown-kind');
     expect(explain(bytes, 'course').disposition).toMatchObject({ reason: 'unknown-kind' });
   });
@@ -148,7 +150,7 @@ describe('the cluster envelope', () => {
   test.for([
     [createVersionNotice('red'), 'a version notice for cluster protocol version 1'],
     [concat(RED, versionField(2)), 'unsupported cluster protocol version 2'],
-    [withEnvelope(concat(RUMOR, RUMOR), 'red'), '2 messages (rumor, rumor)'],
+    [withEnvelope(concat(RUMOR, RUMOR), clusterMode('red')), '2 messages (rumor, rumor)'],
   ] as const)('peerster decode explains why an envelope is dropped (%#)', ([bytes, message]) => {
     expect(explain(bytes, 'course').disposition).toMatchObject({
       reason: decode(bytes, 'course'),
@@ -159,7 +161,7 @@ describe('the cluster envelope', () => {
   test('warnings are limited per sender and in total', () => {
     let [now, count] = [0, 0];
     const warn = createClusterWarner(
-      'red',
+      clusterMode('red'),
       () => void count++,
       () => now,
     );
@@ -196,14 +198,14 @@ describe('the cluster envelope', () => {
 
 test('withEnvelope does not copy a large packet that has just been encoded, even with the longest cluster name', () => {
   const packet = encode(rumor('S', 1, 'x'.repeat(20_000)), 'course');
-  expect(withEnvelope(packet, 'a'.repeat(MAX_CLUSTER_NAME_BYTES)).buffer).toBe(packet.buffer);
+  expect(withEnvelope(packet, clusterMode('a'.repeat(MAX_CLUSTER_NAME_BYTES))).buffer).toBe(packet.buffer);
 });
 
 test.each([10, 3_000, 20_000])('withEnvelope leaves earlier envelopes of a %i-byte message intact', (length) => {
   const packet = encode(rumor('S', 1, 'x'.repeat(length)), 'course');
   const original = packet.slice();
   const clusters = ['a'.repeat(MAX_CLUSTER_NAME_BYTES), 'red', 'blue'];
-  const datagrams = clusters.map((cluster) => withEnvelope(packet, cluster));
+  const datagrams = clusters.map((cluster) => withEnvelope(packet, clusterMode(cluster)));
   expect(datagrams.map((datagram) => readEnvelope(datagram)?.cluster)).toEqual(clusters);
   for (const datagram of datagrams) expect(withoutEnvelope(datagram)).toEqual(original);
 });

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
+import { COURSE_MODE, clusterMode } from '../../src/core/protocol/node-mode.js';
 import { privateMessage, rumor, searchRequest, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { GOSSIP_SCHEMA } from '../../src/gen/gossip-schema.js';
@@ -147,7 +148,7 @@ describe('consistency of explain with the node and the codec', () => {
     const contradictions: string[] = [];
     for (let i = 0; i < 10_000; i++) {
       const original = datagrams[random.below(datagrams.length)] as Uint8Array;
-      const bytes = mutate(withEnvelope(original, i < 5_000 ? undefined : 'red'), random);
+      const bytes = mutate(withEnvelope(original, i < 5_000 ? COURSE_MODE : clusterMode('red')), random);
       const packet = decode(bytes, 'course');
       const disposition = explain(bytes, 'course').disposition;
       const hasOffset =

@@ -1,10 +1,11 @@
 // Tests fragments, their reassembly, and how an `Endpoint` exchanges them with hostile or unvalidated peers.
 
 import { describe, expect, test } from 'vitest';
-import { MAX_CLUSTER_NAME_BYTES } from '../../src/core/protocol/cluster.js';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../../src/core/protocol/limits.js';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status, want } from '../../src/core/protocol/packet.js';
 import { TrafficDecoder } from '../../src/testbed/engines/external/traffic-inference.js';
+import { MAX_CLUSTER_NAME_BYTES } from '../../src/wire/cluster-name.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { sizeWithEnvelope } from '../../src/wire/envelope.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
@@ -45,7 +46,9 @@ describe('Reassembler', () => {
       expect(results.filter((each) => each !== undefined)).toEqual([new Uint8Array(bytes)]);
       expect(reassembler.fragmentCount).toBe(0);
       expect(Math.max(...fragments.map(encodedSize))).toBeLessThanOrEqual(SAFE_PACKET_BYTES);
-      expect(sizeWithEnvelope(SAFE_PACKET_BYTES, 'x'.repeat(MAX_CLUSTER_NAME_BYTES))).toBeLessThanOrEqual(1_200);
+      expect(sizeWithEnvelope(SAFE_PACKET_BYTES, clusterMode('x'.repeat(MAX_CLUSTER_NAME_BYTES)))).toBeLessThanOrEqual(
+        1_200,
+      );
     },
   );
 

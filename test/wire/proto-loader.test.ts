@@ -1,9 +1,11 @@
 // Compares the handwritten UDP codec with @grpc/proto-loader, which parses gossip.proto at run time and uses
 // protobuf.js. That library shares no code with the codec or with ts-proto. See docs/design/wire-format.md.
+
 import { join } from 'node:path';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import type { Dialect } from '../../src/core/protocol/packet.js';
 import { decode, encode, type WirePacket } from '../../src/wire/codec.js';
 import { withEnvelope } from '../../src/wire/envelope.js';
@@ -32,7 +34,7 @@ function toLoaderValue(value: unknown): unknown {
 function expectLoaderToDecode(packet: WirePacket, form: Dialect): void {
   const decoded = GossipPacket.deserialize(Buffer.from(encode(packet, form)));
   expect(decoded).toEqual(toLoaderValue(toGeneratedPacket(packet, form)));
-  const envelope = Buffer.from(withEnvelope(encode(packet, form), 'red'));
+  const envelope = Buffer.from(withEnvelope(encode(packet, form), clusterMode('red')));
   expect(GossipPacket.deserialize(envelope)).toEqual({ cluster: 'red', packet: decoded });
 }
 

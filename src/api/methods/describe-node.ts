@@ -3,8 +3,8 @@
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { toModeOptions } from '../../core/protocol/cluster.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
+import { toModeOptions } from '../../core/protocol/node-mode.js';
 import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings, settingUnit } from '../../core/protocol/settings.js';
 import {
   type Counters,
@@ -27,12 +27,12 @@ import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
-  const { log, strategyName, settings, cluster, backlogCount, hasFullBacklog } = control.query((node) => node);
+  const { log, strategyName, settings, mode, backlogCount, hasFullBacklog } = control.query((node) => node);
   return {
     ...getNodeIdentity(control),
     version,
-    cluster: toModeOptions(cluster).cluster ?? '',
-    course: cluster === undefined,
+    cluster: toModeOptions(mode).cluster ?? '',
+    course: mode.kind === 'course',
     strategy: strategyName,
     settings: describeSettings(settings),
     startTime: toTimestamp(control.info.startTime),

@@ -9,7 +9,6 @@ import { rangeDigest } from '../../core/delivery/progress-reporter.js';
 import type { ReplicaRequest } from '../../core/delivery/progress-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node } from '../../core/node.js';
-import { isNamedCluster } from '../../core/protocol/cluster.js';
 import {
   type Content,
   contentKey,
@@ -364,7 +363,7 @@ function interruptedBatchError(stored: number, count: number): PeersterError {
  * for simple and private messages, which are not replicated.
  */
 function checkMinReplicas(control: NodeControl, { minReplicas, destination }: PublishRequest): void {
-  const { simple, neighbors, maxNeighborCount, cluster } = control.query((node) => node);
+  const { simple, neighbors, maxNeighborCount, mode } = control.query((node) => node);
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
@@ -372,17 +371,18 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Pu
         `${term('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
     );
   if (minReplicas <= maxNeighborCount + 1) return;
-  const [neighborhood, remedy] = isNamedCluster(cluster)
-    ? [`at most ${maxNeighborCount} neighbors`, 'raise the minNeighbors and maxNeighbors settings']
-    : ['its neighbors', 'add peers'];
+  const [neighborhood, remedy] =
+    mode.kind === 'cluster'
+      ? [`at most ${maxNeighborCount} neighbors`, 'raise the minNeighbors and maxNeighbors settings']
+      : ['its neighbors', 'add peers'];
   const buildMessage: ErrorMessageBuilder = (term) =>
     `${term('min_replicas')} is ${minReplicas}, but the maximum is ${maxNeighborCount + 1} (this node and ${neighborhood}); request fewer replicas, or ${remedy}`;
   throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(neighbors.length) });
 }
 
 /** Returns whether a node in a named cluster has too few neighbors for `minReplicas` at the moment. */
-function lacksNeighbors({ cluster, neighbors }: Node, minReplicas: number): boolean {
-  return isNamedCluster(cluster) && neighbors.length + 1 < minReplicas;
+function lacksNeighbors({ mode, neighbors }: Node, minReplicas: number): boolean {
+  return mode.kind === 'cluster' && neighbors.length + 1 < minReplicas;
 }
 
 function discardedError(

@@ -8,8 +8,8 @@ import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import { toModeOptions } from '../../core/protocol/cluster.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import { toModeOptions } from '../../core/protocol/node-mode.js';
 import { SETTING_NAMES, type Settings, type SettingValue } from '../../core/protocol/settings.js';
 import { findClusterName, resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
@@ -365,13 +365,12 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
   const course = readBoolean(parser, 'course') ?? (isCourseScript || undefined);
   const changes = parseSettings(flags.set);
   const courseFeature = findCourseFeature(changes, flags.simple === true || flags.strategy === 'simple');
-  const { cluster, membership } = withUsageErrors(() =>
+  const { mode, membership } = withUsageErrors(() =>
     resolveClusterOptions({ ...requested, course }, peers.length > 0, courseFeature),
   );
-  const mode = toModeOptions(cluster);
   return {
     ...requested,
-    ...mode,
+    ...toModeOptions(mode),
     membership,
     name: flags.name,
     defaultName: defaultName(flags.gossipAddr),
@@ -395,11 +394,11 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     ui: parseUi(flags),
     guiPort: flags.guiPort === '' ? undefined : flags.guiPort,
     origins: withUsageErrors(() => parseOrigins(splitAddresses(flags.publicUrl))),
-    strategy: parseStrategy(parser, defaultStrategy(mode.course)),
+    strategy: parseStrategy(parser, defaultStrategy(mode)),
     verbose: flags.v === true,
     ready: flags.ready === true,
     output,
-    printsStatus: selectedOutput !== undefined || mode.course,
+    printsStatus: selectedOutput !== undefined || mode.kind === 'course',
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
     format: flags.logFormat ?? (output === 'json' ? 'json' : 'pretty'),

@@ -13,7 +13,6 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { ProgressTracker, ProgressWatch } from '../delivery/progress-tracker.js';
 import type { Membership } from '../membership/membership.js';
-import { isNamedCluster } from '../protocol/cluster.js';
 import { Capability, MIN_CHALLENGE, type Rumor, type StatusPacket, withoutIntroduction } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
@@ -218,7 +217,7 @@ export class Drain implements Timer {
     const { mode, peers } = this.parts;
     const { membership } = this.host;
     if (membership !== undefined) return !membership.hasJoined || membership.hasRemainingMembers;
-    if (!isNamedCluster(mode.cluster)) return false;
+    if (mode.kind !== 'cluster') return false;
     const all = Array.from(peers.all);
     const reached = all.filter((peer) => peers.lastHeard(peer) !== undefined);
     if (reached.length === 0) return all.length > 0;

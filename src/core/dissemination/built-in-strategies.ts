@@ -2,6 +2,7 @@
 // share.
 
 import type { NodeComponents } from '../delivery/components.js';
+import type { NodeMode } from '../protocol/node-mode.js';
 import { Capability } from '../protocol/packet.js';
 import type { Dissemination } from './dissemination.js';
 import { Mongering } from './mongering.js';
@@ -46,8 +47,8 @@ export const BUILT_IN_STRATEGIES = {
 type StrategyName = keyof typeof BUILT_IN_STRATEGIES;
 
 /** Returns the strategy of a node whose user has chosen none. The EPFL course (CS-438) requires mongering. */
-export function defaultStrategy(isCourseMode: boolean): StrategyName {
-  return isCourseMode ? 'mongering' : 'tree';
+export function defaultStrategy(mode: NodeMode): StrategyName {
+  return mode.kind === 'course' ? 'mongering' : 'tree';
 }
 
 /** Returns whether `name` is the name of a built-in strategy. */

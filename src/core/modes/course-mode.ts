@@ -45,7 +45,7 @@ function hasNoEpoch(origin: string): boolean {
 
 /** The rules of a node in the course mode. Constants are getters, so that they take no space in large simulations. */
 export class CourseMode implements Mode {
-  declare readonly cluster: undefined;
+  readonly kind = 'course';
   /** Undefined once the node knows which IDs it has used. */
   recovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds. */

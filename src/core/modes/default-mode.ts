@@ -61,7 +61,7 @@ export class DefaultMode implements Mode {
   constructor(
     private readonly parts: NodeComponents,
     private readonly host: DefaultModeHost,
-    readonly cluster: string,
+    readonly kind: 'plain' | 'cluster',
   ) {
     const { context, settings } = parts;
     validateClusterNodeName(context.name);

@@ -1,31 +1,8 @@
-// Cluster names and the cluster header. See "Clusters" in docs/reference/protocol.md.
-
-/** Maximum length of a cluster name. Every datagram carries the name. */
-export const MAX_CLUSTER_NAME_BYTES = 32;
-
-/**
- * The cluster name of plain nodes, which have neither a cluster option nor the course option. Users cannot choose this
- * name, so plain nodes stay apart from the members of every cluster.
- */
-export const PLAIN_CLUSTER = '_';
-
-/** Matches the cluster name of a datagram. Names are ASCII so that two names that look the same are the same. */
-export const CLUSTER_NAME_PATTERN = new RegExp(
-  `^(${PLAIN_CLUSTER}|[A-Za-z0-9][A-Za-z0-9._-]{0,${MAX_CLUSTER_NAME_BYTES - 1}})$`,
-);
-
-/** Returns whether a node is in a cluster that its user has asked for, unlike a plain node or a course-mode node. */
-export function isNamedCluster(cluster: string | undefined): boolean {
-  return cluster !== undefined && cluster !== PLAIN_CLUSTER;
-}
-
-/** Converts a node's internal cluster name, which is undefined in the course mode, to the options that select it. */
-export function toModeOptions(cluster: string | undefined): { course: boolean; cluster: string | undefined } {
-  return { course: cluster === undefined, cluster: isNamedCluster(cluster) ? cluster : undefined };
-}
+// The cluster header and its format byte. See "Clusters" in docs/reference/protocol.md.
 
 /** The cluster and the format of a datagram, as stated by its envelope (N2) or its cluster header (N4). */
 export interface ClusterHeader {
+  /** The cluster name as it is encoded in the datagram (wire/cluster-name.ts). */
   readonly cluster: string;
   /** The protocol version and the datagram type, combined by `formatOf`. */
   readonly format: number;
@@ -53,9 +30,4 @@ export function versionOfFormat(format: number): number {
 /** Returns the datagram type of a format byte. In version 1, the type equals the format. */
 export function typeOfFormat(format: number): number {
   return format & 0x0f;
-}
-
-/** Returns whether a header belongs to `cluster` but has a protocol version that this release does not support. */
-export function hasOtherVersion(header: ClusterHeader, cluster: string | undefined): boolean {
-  return header.cluster === cluster && versionOfFormat(header.format) !== CLUSTER_PROTOCOL_VERSION;
 }

@@ -25,6 +25,7 @@ import type { EventKind, NodeEvent } from '../protocol/events.js';
 import type { LimitName } from '../protocol/limits.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
 import { memoryLimits } from '../protocol/memory-limits.js';
+import type { NodeMode } from '../protocol/node-mode.js';
 import { Capability, isRumor, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
 import type { Random, SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -53,8 +54,7 @@ export interface NodeOptions {
   /** This node's gossip address as `ip:port`, which is used as the relay address in simple mode. */
   readonly address: string;
   readonly peers: PeerList;
-  /** Internal cluster name: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. */
-  readonly cluster?: string | undefined;
+  readonly mode: NodeMode;
   /** Converts monotonic time to Unix time, in milliseconds. Used only in the default mode. Defaults to virtual time. */
   readonly toWall?: ((at: number) => number) | undefined;
   /** Whether the node tracks stalled replication and its catch-up after the start. Default: true. */
@@ -72,7 +72,7 @@ export interface NodeOptions {
   /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
   readonly capabilitiesOf?: NodeComponents['capabilitiesOf'];
   readonly connections?: Connections | undefined;
-  /** Enables membership and failure detection. Requires `cluster` and `connections`. */
+  /** Enables membership and failure detection. Requires the default mode and `connections`. */
   readonly membership?: MembershipOptions | undefined;
   /** The persistent log and the state restored from it. If unset, the node stores its messages only in memory. */
   readonly storage?: OpenedLog | undefined;

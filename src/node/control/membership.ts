@@ -2,18 +2,17 @@
 
 import type { Membership } from '../../core/membership/membership.js';
 import type { Node } from '../../core/node.js';
-import { isNamedCluster } from '../../core/protocol/cluster.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
 import type { NodeControl } from './node-control.js';
 
 /** Returns a node's membership. Throws INVALID_STATE if the node runs without membership. */
-export function requireMembership({ membership, cluster }: Node): Membership {
+export function requireMembership({ membership, mode }: Node): Membership {
   if (membership !== undefined) return membership;
-  const flags = isNamedCluster(cluster) ? '--membership or --join=SEED' : '--join=SEED';
+  const flags = mode.kind === 'cluster' ? '--membership or --join=SEED' : '--join=SEED';
   throw new PeersterError(
     'INVALID_STATE',
-    `this node runs without membership; start it with ${flags}${cluster === undefined ? ' and without --course' : ''} (in a test network, set "join" or "membership")`,
+    `this node runs without membership; start it with ${flags}${mode.kind === 'course' ? ' and without --course' : ''} (in a test network, set "join" or "membership")`,
   );
 }
 

@@ -3,11 +3,12 @@
 import type { DrainReport } from '../../core/broadcast/drain.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { hasOtherVersion, typeOfFormat, VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.js';
+import { typeOfFormat, VERSION_NOTICE_TYPE } from '../../core/protocol/cluster.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../text/escape-name.js';
+import { hasOtherVersion } from '../../wire/cluster-header.js';
 import { describeOtherVersion } from '../logging/cluster-warnings.js';
 import { requireMembership } from './membership.js';
 import type { JoinOptions, NodeClock } from './node-control.js';
@@ -104,7 +105,7 @@ export abstract class NodeControlBase {
     const stopListening = this.onEvent(new Set(['join-refused', 'dropped']), (event) => {
       if (event.kind === 'dropped') {
         const { reason, header, from } = event;
-        if (reason !== 'unknown-kind' || header === undefined || !hasOtherVersion(header, this.node.cluster)) return;
+        if (reason !== 'unknown-kind' || header === undefined || !hasOtherVersion(header, this.node.mode)) return;
         const address = formatAddress(from);
         if (typeOfFormat(header.format) !== VERSION_NOTICE_TYPE || !candidates.delete(address)) return;
         const message = `cannot join through ${address} because that node ${describeOtherVersion(header)}`;

@@ -10,6 +10,7 @@ import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { MessageLog } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
@@ -34,8 +35,7 @@ export interface NodeInfo {
 
 /** A read-only view of a node's log, version vector, peers and routes. */
 export interface NodeView {
-  /** Internal cluster name: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. */
-  readonly cluster?: string | undefined;
+  readonly mode: NodeMode;
   readonly log: MessageLog;
   vector(): readonly Want[];
   nextId(origin: string): number;

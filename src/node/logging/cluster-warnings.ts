@@ -1,14 +1,11 @@
 // Warns about datagrams that a node drops because the sender's cluster name, key or protocol version differs from its own.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import {
-  CLUSTER_PROTOCOL_VERSION,
-  type ClusterHeader,
-  hasOtherVersion,
-  isNamedCluster,
-  versionOfFormat,
-} from '../../core/protocol/cluster.js';
+import { CLUSTER_PROTOCOL_VERSION, type ClusterHeader, versionOfFormat } from '../../core/protocol/cluster.js';
 import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
+import { hasOtherVersion } from '../../wire/cluster-header.js';
+import { decodeClusterName, encodeClusterName } from '../../wire/cluster-name.js';
 import { DEFAULT_CLUSTER } from '../option-checks.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
@@ -26,7 +23,7 @@ const KEY_MISMATCHES: Readonly<Partial<Record<DropReason, string>>> = {
 
 /** Returns a listener for `dropped` events that logs cluster mismatches without flooding the log. */
 export function createClusterWarner(
-  cluster: string | undefined,
+  mode: NodeMode,
   report: DiagnosticReporter,
   now: () => number,
 ): (event: NodeEvent) => void {
@@ -37,31 +34,32 @@ export function createClusterWarner(
     if (keyMismatch === undefined && event.reason !== 'wrong-cluster' && event.header === undefined) return;
     const peer = formatAddress(event.from);
     if (!throttle.allows(peer)) return;
-    report('warn', `dropping datagrams from ${peer}: ${keyMismatch ?? describeMismatch(cluster, event.header)}`, {
+    report('warn', `dropping datagrams from ${peer}: ${keyMismatch ?? describeMismatch(mode, event.header)}`, {
       peer,
       reason: event.reason,
     });
   };
 }
 
-function describeMismatch(own: string | undefined, header: ClusterHeader | undefined): string {
-  if (header === undefined || header.cluster !== own)
-    return `the sender is in ${describeMode(header?.cluster)} but this node is in ${describeMode(own)}; ${suggestRemedy(own, header?.cluster)}, or remove this node's address from the sender's peers`;
+function describeMismatch(own: NodeMode, header: ClusterHeader | undefined): string {
+  const sender = decodeClusterName(header?.cluster);
+  if (header === undefined || header.cluster !== encodeClusterName(own))
+    return `the sender is in ${describeMode(sender)} but this node is in ${describeMode(own)}; ${suggestRemedy(own, sender)}, or remove this node's address from the sender's peers`;
   if (hasOtherVersion(header, own)) return `the sender ${describeOtherVersion(header)}`;
   return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
 }
 
-/** Suggests how two nodes with different internal cluster names can gossip with each other. */
-function suggestRemedy(own: string | undefined, sender: string | undefined): string {
-  if (isNamedCluster(own) && isNamedCluster(sender)) return 'give both nodes the same --cluster';
-  if (isNamedCluster(own)) return `start the sender ${describeJoining(sender, own)}`;
-  if (isNamedCluster(sender)) return `start this node ${describeJoining(own, sender)}`;
+/** Suggests how two nodes in different modes can gossip with each other. */
+function suggestRemedy(own: NodeMode, sender: NodeMode): string {
+  if (own.kind === 'cluster' && sender.kind === 'cluster') return 'give both nodes the same --cluster';
+  if (own.kind === 'cluster') return `start the sender ${describeJoining(sender, own.name)}`;
+  if (sender.kind === 'cluster') return `start this node ${describeJoining(own, sender.name)}`;
   return 'start both nodes with --course or neither (-gossipAddr implies --course, unlike --gossip-addr)';
 }
 
-function describeJoining(from: string | undefined, cluster: string | undefined): string {
+function describeJoining(from: NodeMode, cluster: string): string {
   const name = cluster === DEFAULT_CLUSTER ? '' : ` --cluster=${cluster}`;
-  return `with --join=SEED${name}${from === undefined ? ' and without --course' : ''} (the first member is its own seed)`;
+  return `with --join=SEED${name}${from.kind === 'course' ? ' and without --course' : ''} (the first member is its own seed)`;
 }
 
 /** Describes a peer's unsupported protocol version. The caller supplies the subject of the sentence. */

@@ -1,19 +1,23 @@
-// Describes a node's mode in messages. The argument is the internal cluster name, which is undefined in the course mode.
+// Describes a node's mode in messages.
 
-import { isNamedCluster } from '../../core/protocol/cluster.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 
 /** Returns a phrase that can follow "the node is in". */
-export function describeMode(cluster: string | undefined): string {
-  if (cluster === undefined) return 'the course mode';
-  return isNamedCluster(cluster) ? `cluster "${cluster}"` : 'the default mode without a cluster';
+export function describeMode(mode: NodeMode): string {
+  if (mode.kind === 'course') return 'the course mode';
+  return mode.kind === 'cluster' ? `cluster "${mode.name}"` : 'the default mode without a cluster';
 }
 
 /** Returns a phrase that can follow "start the node", and that moves a node from the mode `from` to the mode `to`. */
-export function describeModeChange(from: string | undefined, to: string | undefined): string {
-  if (to === undefined) return isNamedCluster(from) ? 'with --course instead of its cluster options' : 'with --course';
-  if (isNamedCluster(to))
-    return from === undefined ? `with --cluster=${to} and without --course` : `with --cluster=${to}`;
-  return from === undefined
-    ? 'without --course (which -gossipAddr implies, unlike --gossip-addr)'
-    : 'without cluster options';
+export function describeModeChange(from: NodeMode, to: NodeMode): string {
+  switch (to.kind) {
+    case 'course':
+      return from.kind === 'cluster' ? 'with --course instead of its cluster options' : 'with --course';
+    case 'cluster':
+      return `with --cluster=${to.name}${from.kind === 'course' ? ' and without --course' : ''}`;
+    case 'plain':
+      return from.kind === 'course'
+        ? 'without --course (which -gossipAddr implies, unlike --gossip-addr)'
+        : 'without cluster options';
+  }
 }

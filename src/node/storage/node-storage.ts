@@ -383,9 +383,9 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   private createIncarnation(): readonly MetadataRecord[] {
-    const { clock, cluster, newIncarnation } = this.options;
+    const { clock, mode, newIncarnation } = this.options;
     const incarnation = { key: INCARNATION_KEY, value: newIncarnation() };
-    if (cluster === undefined) return [incarnation];
+    if (mode.kind === 'course') return [incarnation];
     return [incarnation, { key: INCARNATION_TIME_KEY, value: String(Math.floor(clock.toWall(clock.now()))) }];
   }
 

@@ -5,6 +5,7 @@ import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { IdRange } from '../../core/protocol/packet.js';
 import { type RestoredMessages, type RestoredOrigin } from '../../core/rumors/log.js';
+import { decodeClusterName, encodeClusterName } from '../../wire/cluster-name.js';
 import { describeMode, describeModeChange } from '../logging/mode-names.js';
 import { DiskSegments } from './log/disk-segments.js';
 import type { LogDisk } from './log/log-disk.js';
@@ -106,12 +107,14 @@ function openStore(disk: LogDisk, options: NodeStorageOptions): LogStore {
  * Records the node's cluster in a new log. Closes the log and throws INVALID_SETTING if the log was created in another
  * cluster or mode, because the node would otherwise carry its messages and peers over (N7).
  */
-function checkOrStoreCluster(store: LogStore, { cluster, directory }: NodeStorageOptions): void {
+function checkOrStoreCluster(store: LogStore, { mode, directory }: NodeStorageOptions): void {
+  const cluster = encodeClusterName(mode);
   const stored = store.metadata.get(CLUSTER_KEY);
   if (stored === cluster) return;
   if (stored === undefined && !store.metadata.has(NAME_KEY)) return store.setMetadata(CLUSTER_KEY, cluster);
   store.close(() => {});
-  const problem = `was created in ${describeMode(stored)} and cannot be used in ${describeMode(cluster)}; start the node ${describeModeChange(cluster, stored)}`;
+  const storedMode = decodeClusterName(stored);
+  const problem = `was created in ${describeMode(storedMode)} and cannot be used in ${describeMode(mode)}; start the node ${describeModeChange(mode, storedMode)}`;
   throw new PeersterError('INVALID_SETTING', `data directory ${directory} ${problem}, or use a different directory`);
 }
 

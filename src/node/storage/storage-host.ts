@@ -4,6 +4,7 @@ import type { Node } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import type { MemoryLimits } from '../../core/protocol/memory-limits.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import type { LogStoreOptions } from './log/log-store.js';
 import type { StorageClock } from './storage-clock.js';
 
@@ -32,11 +33,8 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   /** Name of the node. If undefined, the name stored in the log is used, or `defaultName` if the log is new. */
   readonly name: string | undefined;
   readonly defaultName: string;
-  /**
-   * Internal cluster name: `PLAIN_CLUSTER` for a plain node, and undefined in the course mode. It must match the
-   * cluster in which the log was created.
-   */
-  readonly cluster?: string | undefined;
+  /** The mode of the node, which must match the mode in which the log was created. */
+  readonly mode: NodeMode;
   /** The limits from which the size of the log's cache is derived. */
   readonly limits: Pick<MemoryLimits, 'logEntries' | 'logBytes'>;
   /** Path of the data directory, used only for display. */

@@ -144,13 +144,13 @@ function checkOptions(options: UdpNodeOptions) {
   const chosen = typeof strategy === 'object' || strategy === undefined ? strategy : strategyOf(strategy);
   const configured = (peers ?? []).flatMap(parsePeerList);
   const courseFeature = findCourseFeature(changes, chosen?.isSimple === true);
-  const { cluster, membership } = resolveClusterOptions(options, configured.length > 0, courseFeature);
-  const fallback = defaultStrategy(cluster === undefined);
+  const { mode, membership } = resolveClusterOptions(options, configured.length > 0, courseFeature);
+  const fallback = defaultStrategy(mode);
   if (chosen === undefined)
     validateStrategySettings(changes, fallback, (needed) => `by default; add strategy: '${needed}'`);
   const report = onDiagnostic ?? (() => {});
   return {
-    cluster,
+    mode,
     hasMembership: membership,
     join: options.join ?? [],
     seedAddresses: options.connections === undefined ? (options.join ?? []).map(parseSeed) : [],

@@ -20,6 +20,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { validateClusterKeys } from '../../wire/encryption/cipher-suite.js';
@@ -108,7 +109,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.stallLogger = new StallLogger((now) => this.node.listStalls(now), parts.report);
     this.onEvent(
       new Set(['dropped']),
-      createClusterWarner(parts.cluster, parts.report, () => this.clock.now()),
+      createClusterWarner(parts.mode, parts.report, () => this.clock.now()),
     );
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
     if (parts.storedFiles !== undefined) void this.node.files;
@@ -398,7 +399,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     const { info, settings, strategy, seed, memory, peers, connections } = this.parts;
     return new Endpoint({
       name: info.name,
-      cluster: this.parts.cluster,
+      mode: this.parts.mode,
       encryption: this.parts.keyFile && { keys: this.parts.keyFile.keys, crypto: NODE_CIPHER_SUITE },
       ...(this.parts.membership && { membership: this.parts.membership }),
       settings,
@@ -456,8 +457,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
 interface UdpNodeParts {
   readonly info: NodeInfo;
-  readonly cluster: string | undefined;
-  /** The cluster keys, or undefined if the node does not encrypt. Requires `cluster`. */
+  readonly mode: NodeMode;
+  /** The cluster keys, or undefined if the node does not encrypt. Requires a named cluster. */
   readonly keyFile: ClusterKeyFile | undefined;
   /** The initial seeds and tags, or undefined if the node runs without membership. */
   readonly membership: NodeOptions['membership'];

@@ -5,16 +5,18 @@
 // run the containers on one machine. The Kubernetes renderer is in kubernetes.ts. Containers start without neighbors;
 // the attached engine links them when a run starts. A self-organizing cluster is the exception: its nodes join through
 // their seeds on their own, and always have a cluster key. No generated file contains that key.
+
 import { Document, isScalar, visit } from 'yaml';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { toModeOptions } from '../../core/protocol/node-mode.js';
 import { settings } from '../../core/protocol/settings.js';
 import { checkMembership } from '../scenario/checks/membership.js';
 import { nodeCountProblem } from '../scenario/checks/scenario.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
-import { addedNodes, applyOverrides, hasExternalNodes, isCourseMode, type Scenario } from '../scenario/scenario.js';
+import { addedNodes, applyOverrides, hasExternalNodes, modeOf, type Scenario } from '../scenario/scenario.js';
 import type { ScenarioNode } from '../scenario/scenario-node.js';
 import { checkSettingsWithoutStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import { formatChangedSettings } from '../supervisor/built-program.js';
@@ -77,14 +79,15 @@ export function joinFlags(
 }
 
 function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scenario): readonly string[] {
+  const { course, cluster } = toModeOptions(modeOf(scenario));
   const memberFlags = [
-    `--cluster=${scenario.cluster}`,
+    `--cluster=${cluster}`,
     `--cluster-key=${CLUSTER_KEY_PATH}`,
     ...Object.entries({ ...scenario.membership?.tags, ...tags }).map(([key, value]) => `--tag=${key}=${value}`),
   ];
   return [
     ...(isSelfOrganizing(scenario) ? memberFlags : ['--allow-attach']),
-    ...(isCourseMode(scenario) ? ['--course'] : []),
+    ...(course ? ['--course'] : []),
     `--strategy=${strategy ?? strategyOf(scenario)}`,
     `--set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
   ];

@@ -4,6 +4,7 @@
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import { courseRequiredError, validateModeFeatures } from '../../node/option-checks.js';
@@ -34,11 +35,11 @@ interface AuditOptions {
 
 /** The initial configuration of an engine. Nodes, links and faults may change while the network runs. */
 export interface EngineOptions {
-  /** Internal cluster name of all nodes: `PLAIN_CLUSTER` for plain nodes, and undefined in the course mode. */
-  readonly cluster?: string | undefined;
-  /** Whether the nodes share a cluster key and encrypt all datagrams. Requires `cluster`. */
+  /** The mode of all nodes. */
+  readonly mode: NodeMode;
+  /** Whether the nodes share a cluster key and encrypt all datagrams. Requires a named cluster. */
   readonly encrypted?: boolean | undefined;
-  /** Enables membership, which requires `cluster`. With seeds, `links` must be a graph without links. */
+  /** Enables membership, which requires a named cluster. With seeds, `links` must be a graph without links. */
   readonly membership?: NetworkMembership | undefined;
   /** Seed for all random choices. */
   readonly seed: number;
@@ -148,14 +149,14 @@ export function deriveNodeRandom(seeds: Random, name: string, instance: number):
  */
 export function checkClusterNode(
   scenarioNode: ScenarioNode,
-  network: Pick<EngineOptions, 'cluster' | 'membership' | 'programs' | 'settings' | 'strategy' | 'strategies'>,
+  network: Pick<EngineOptions, 'mode' | 'membership' | 'programs' | 'settings' | 'strategy' | 'strategies'>,
 ): void {
-  const { cluster, programs } = network;
+  const { mode, programs } = network;
   resolveNodeMembership(scenarioNode, network);
-  if (cluster === undefined) return;
-  if (programForNode(scenarioNode, programs) !== undefined) throw courseRequiredError('an external program', cluster);
+  if (mode.kind === 'course') return;
+  if (programForNode(scenarioNode, programs) !== undefined) throw courseRequiredError('an external program', mode);
   const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
-  validateModeFeatures(cluster, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
+  validateModeFeatures(mode, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
 }
 
 /** The membership options of one node. `seeds` has the names of the seeds other than the node itself. */
@@ -187,7 +188,7 @@ export function resolveNodeMembership(
 /** The effective configuration of one instance of a node. */
 export interface NodeConfig {
   readonly name: string;
-  readonly cluster: string | undefined;
+  readonly mode: NodeMode;
   readonly membership: NodeMembership | undefined;
   readonly settings: Settings;
   readonly strategy: NamedStrategy;
@@ -197,7 +198,7 @@ export interface NodeConfig {
 
 /** Combines a node's options with the network's defaults. Throws INVALID_SETTING or UNSUPPORTED. */
 export function resolveNodeConfig(
-  network: Pick<EngineOptions, 'cluster' | 'membership' | 'seed' | 'settings' | 'strategy' | 'strategies'>,
+  network: Pick<EngineOptions, 'mode' | 'membership' | 'seed' | 'settings' | 'strategy' | 'strategies'>,
   scenarioNode: ScenarioNode,
   instance: number,
 ): NodeConfig {
@@ -205,7 +206,7 @@ export function resolveNodeConfig(
   const seed = deriveNodeRandom(new Random(network.seed).fork('nodes'), name, instance).next();
   return {
     name,
-    cluster: network.cluster,
+    mode: network.mode,
     membership: resolveNodeMembership(scenarioNode, network),
     settings: resolveNodeSettings(scenarioNode, network.settings),
     strategy: resolveNodeStrategy(scenarioNode, network),

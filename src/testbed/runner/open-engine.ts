@@ -66,7 +66,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
     checkEngine(program, kind);
     checkSameProtocol(program, programs);
   }
-  if (options.cluster !== undefined) for (const node of nodes) checkClusterNode(node, options);
+  if (options.mode.kind !== 'course') for (const node of nodes) checkClusterNode(node, options);
   const open = await ENGINE_LOADERS[kind]();
   return open(options);
 }

@@ -18,7 +18,7 @@ import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/external/e
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { PerLinkBehavior } from '../scenario/faults/per-link-behavior.js';
 import { planScenario } from '../scenario/plan-scenario.js';
-import { applyOverrides, clusterOf, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
+import { applyOverrides, hasExternalNodes, modeOf, type Scenario } from '../scenario/scenario.js';
 import type { EngineKind, NamedStrategy } from '../scenario/scenario-node.js';
 import { checkSettingsWithoutStrategy, isCourseStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import type { Links } from '../scenario/topology/links.js';
@@ -90,7 +90,7 @@ export async function openNetwork(
     { isTree: strategies.has('tree'), areCourseStrategies },
     links,
   );
-  const cluster = clusterOf({ ...scenario, strategy: strategy.name });
+  const mode = modeOf({ ...scenario, strategy: strategy.name });
   let members: MembershipMonitor | undefined;
   const monitorMembers = (engine: Engine) => scenario.membership && new MembershipMonitor(engine, faults, scenario);
   const engine = await openObserved(kind, observers, {
@@ -99,7 +99,7 @@ export async function openNetwork(
       members = monitorMembers(created);
     },
     seed,
-    cluster,
+    mode,
     membership: scenario.membership,
     encrypted: scenario.encrypted,
     settings: settings(scenario.settings),
@@ -117,7 +117,7 @@ export async function openNetwork(
   members ??= monitorMembers(engine);
   members?.start();
   return new ScenarioRunner(
-    { ...scenario, course: cluster === undefined, timeline: schedule.entries, strategy: strategy.name },
+    { ...scenario, mode, timeline: schedule.entries, strategy: strategy.name },
     {
       engine,
       faults,

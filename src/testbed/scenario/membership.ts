@@ -6,6 +6,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../core/protocol/node-mode.js';
 import { DEFAULT_CLUSTER } from '../../node/option-checks.js';
 import { courseOfNetwork, type ProgramAssignment } from './external/external-program.js';
 
@@ -43,7 +44,7 @@ export interface ClusterConfig {
 /** Returns an error message if the keys contradict each other, or undefined otherwise. */
 export function findClusterConfigConflict(config: ClusterConfig): string | undefined {
   const { course, join = [], membership, tags = {} } = config;
-  if (course && resolveClusterConfig(config).cluster !== undefined)
+  if (course && resolveClusterConfig(config).mode.kind === 'cluster')
     return 'the course mode ("course" or "profile") cannot be combined with "cluster", "join", "membership" or "encrypted", because course nodes cannot join a cluster; remove one of the options';
   if (join.length > 0) return membership === false ? '"join" requires membership; remove one of the keys' : undefined;
   if (membership === true || Object.keys(tags).length === 0) return undefined;
@@ -62,9 +63,10 @@ export function resolveClusterConfig({
   encrypted = false,
 }: ClusterConfig) {
   const hasMembership = join.length > 0 || membership === true;
+  const name = cluster ?? (hasMembership || encrypted ? DEFAULT_CLUSTER : undefined);
+  const modeWithoutCluster = course ? COURSE_MODE : PLAIN_MODE;
   return {
-    course,
-    cluster: cluster ?? (hasMembership || encrypted ? DEFAULT_CLUSTER : undefined),
+    mode: name === undefined ? modeWithoutCluster : clusterMode(name),
     membership: hasMembership ? { seeds: join, ...(tags !== undefined && { tags }) } : undefined,
     encrypted,
   };

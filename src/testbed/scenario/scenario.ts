@@ -4,8 +4,8 @@
 // (topology), expands them into timeline entries (timeline, churn, mobility) and models their links (faults, links).
 // The runner and the engines then execute the result.
 
-import { PLAIN_CLUSTER } from '../../core/protocol/cluster.js';
 import type { Tags } from '../../core/protocol/member.js';
+import { COURSE_MODE, type NodeMode, PLAIN_MODE } from '../../core/protocol/node-mode.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { findCourseFeature } from '../../node/option-checks.js';
 import type { Assertion } from './assertion.js';
@@ -55,13 +55,11 @@ export interface Scenario {
   readonly engine: EngineKind;
   /** Seed for all random choices, unless the run specifies a different seed. */
   readonly seed: number | undefined;
-  /** Whether the user has selected the course mode. Use `isCourseMode`, because other options imply that mode. */
-  readonly course: boolean;
-  /** Name of the cluster that the user has asked for, if any. `clusterOf` returns the name that the nodes use. */
-  readonly cluster: string | undefined;
-  /** Enables membership and failure detection. Requires `cluster`. */
+  /** The mode that the user has selected. Use `modeOf`, because other options can imply the course mode. */
+  readonly mode: NodeMode;
+  /** Enables membership and failure detection. Requires a named cluster. */
   readonly membership: NetworkMembership | undefined;
-  /** Whether the nodes share a cluster key and encrypt all datagrams. Requires `cluster`. */
+  /** Whether the nodes share a cluster key and encrypt all datagrams. Requires a named cluster. */
   readonly encrypted: boolean;
   /** The initial nodes, one for each vertex of the topology. */
   readonly nodes: readonly ScenarioNode[];
@@ -124,13 +122,12 @@ export function hasExternalNodes({ nodes, programs = [] }: NodesWithPrograms): b
   return programs.length > 0 || nodes.some(({ program }) => program !== undefined);
 }
 
-/** Reports whether a scenario selects the course mode, or has no cluster and uses a feature that requires that mode. */
-export function isCourseMode(scenario: Scenario): boolean {
-  if (scenario.cluster !== undefined) return false;
-  if (scenario.course || scenario.programs.length > 0) return true;
-  return [[scenario], scenario.overrides, scenario.nodes, addedNodes(scenario)].some((parts) =>
-    parts.some(requiresCourseMode),
-  );
+/** Returns the mode of a scenario's nodes. Plain nodes fall back to the course mode if a feature requires that mode. */
+export function modeOf(scenario: Scenario): NodeMode {
+  if (scenario.mode.kind !== 'plain') return scenario.mode;
+  const groups = [[scenario], scenario.overrides, scenario.nodes, addedNodes(scenario)];
+  const isCourseImplied = scenario.programs.length > 0 || groups.some((parts) => parts.some(requiresCourseMode));
+  return isCourseImplied ? COURSE_MODE : PLAIN_MODE;
 }
 
 /** Reports whether the options of a node, or of a group of nodes, work only in the course mode. */
@@ -142,18 +139,12 @@ export function requiresCourseMode({
   return program !== undefined || findCourseFeature(settings, strategy === 'simple') !== undefined;
 }
 
-/** Returns the internal cluster name of a scenario's nodes, which is undefined in the course mode. */
-export function clusterOf(scenario: Scenario): string | undefined {
-  return isCourseMode(scenario) ? undefined : (scenario.cluster ?? PLAIN_CLUSTER);
-}
-
 /** A scenario with no nodes and no events, used as the base for constructing other scenarios. */
 export const EMPTY_SCENARIO: Scenario = {
   name: '',
   engine: 'emulated',
   seed: undefined,
-  course: false,
-  cluster: undefined,
+  mode: PLAIN_MODE,
   membership: undefined,
   encrypted: false,
   nodes: [],

@@ -5,7 +5,7 @@ import { defaultStrategy, isStrategyName } from '../../core/dissemination/built-
 import { invalidSetting } from '../../core/protocol/errors.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { describeUnusedSetting, findUnusedSettings, validateStrategySettings } from '../../node/option-checks.js';
-import { addedNodes, hasExternalNodes, isCourseMode, type Scenario } from './scenario.js';
+import { addedNodes, hasExternalNodes, modeOf, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
 
 /** A part of a scenario that can set its own strategy and settings: a node, an override or the scenario itself. */
@@ -16,7 +16,7 @@ interface StrategyHolder {
 
 /** Returns the network-wide dissemination strategy, whose default depends on the mode. */
 export function strategyOf(scenario: Scenario): string {
-  return scenario.strategy ?? defaultStrategy(isCourseMode(scenario));
+  return scenario.strategy ?? defaultStrategy(modeOf(scenario));
 }
 
 /**
@@ -98,7 +98,7 @@ export function collectScenarioNotes(...scenarios: readonly Scenario[]): string[
 
 /** Points out that one setting has changed the mode of all nodes, for example in a sweep over that setting. */
 function noteImpliedMode(scenario: Scenario): string[] {
-  if (scenario.course || hasExternalNodes(scenario) || !isCourseMode(scenario)) return [];
+  if (scenario.mode.kind === 'course' || hasExternalNodes(scenario) || modeOf(scenario).kind !== 'course') return [];
   if (strategiesOf(scenario).includes('simple')) return [];
   return ['extensions=false puts all nodes in the course mode, whose default strategy is mongering'];
 }

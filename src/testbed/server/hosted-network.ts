@@ -13,6 +13,7 @@ import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { ServiceContext } from '../../api/service-context.js';
 import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import type { CreateNetworkRequest, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
@@ -133,7 +134,7 @@ export class HostedNetwork {
         if (change !== 'paused' && change !== 'resumed') this.stoppingNodes.delete(node);
       },
     });
-    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.course);
+    this.nodeRoutes = new NodeRoutes(engine, this.commands, network.scenario.mode);
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);
@@ -192,7 +193,7 @@ class NodeRoutes {
   constructor(
     private readonly engine: Engine,
     private readonly commands: CommandHistory,
-    private readonly isCourse: boolean,
+    private readonly mode: NodeMode,
   ) {
     // End a node's calls when the node stops, as would happen if it were a separate process.
     this.stopObserving = engine.observe({
@@ -266,7 +267,7 @@ class NodeRoutes {
   ): NodeRoute {
     return new LocalNodeRoute(closing, (shutdownSignal) =>
       createNodeMethods(
-        recordCommands(name, this.commands, this.isCourse, (onPublish) => create(shutdownSignal, onPublish)),
+        recordCommands(name, this.commands, this.mode, (onPublish) => create(shutdownSignal, onPublish)),
         shutdownSignal,
       ),
     );
@@ -479,13 +480,13 @@ const UNREPLAYABLE_METHODS = [
 function recordCommands(
   node: string,
   history: CommandHistory,
-  isCourseMode: boolean,
+  mode: NodeMode,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
   const service = createService(({ messages, destination, minReplicas, requestId }) => {
     if (destination !== '' || minReplicas > 1) return;
     // The request ID travels with the rumor, so the replay's packets differ without it.
-    if (requestId !== '' && !isCourseMode) history.omit(`the request ID of a message from ${node}`);
+    if (requestId !== '' && mode.kind !== 'course') history.omit(`the request ID of a message from ${node}`);
     if (messages.every(isPlainText))
       for (const { payload: text } of messages) history.add({ $case: 'publish', value: { node, text } });
     else history.omit(`a message with a topic or a binary payload from ${node}`);

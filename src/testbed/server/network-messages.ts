@@ -7,6 +7,7 @@ import { toMilliseconds } from '../../api/messages/durations.js';
 import { stringToEnum } from '../../api/messages/enums.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { toModeOptions } from '../../core/protocol/node-mode.js';
 import type { Random } from '../../core/protocol/random.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
@@ -41,8 +42,8 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
     strategy: hosted.strategy,
-    cluster: network.scenario.cluster ?? '',
-    course: network.scenario.course,
+    cluster: toModeOptions(network.scenario.mode).cluster ?? '',
+    course: network.scenario.mode.kind === 'course',
     join: [...(engine.membership?.seeds ?? [])],
     membership: engine.membership !== undefined,
     encrypted: network.scenario.encrypted,

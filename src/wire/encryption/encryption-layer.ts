@@ -24,9 +24,11 @@ import {
   versionOfFormat,
 } from '../../core/protocol/cluster.js';
 import type { Context, Peer } from '../../core/protocol/context.js';
+import { invalidSetting } from '../../core/protocol/errors.js';
 import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import { HandshakeType } from '../../core/protocol/link-packet.js';
+import type { NodeMode } from '../../core/protocol/node-mode.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { Timer } from '../../core/protocol/timers.js';
 import { checkClusterHeader, encryptedKindOf, readClusterHeader } from '../cluster-header.js';
@@ -69,7 +71,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 const NO_PLAINTEXT = new Uint8Array(0);
 
 interface EncryptionLayerOptions extends EncryptionOptions {
-  readonly cluster: string;
+  /** The mode of the node, which must be a named cluster. */
+  readonly mode: NodeMode;
   /** The address at which peers normally see this node, as `host:port`. */
   readonly address: string;
   /** Sends a datagram. `packet` is its content, or undefined for a handshake datagram or an acknowledgment. */
@@ -146,7 +149,8 @@ export class EncryptionLayer implements Timer {
     private readonly context: Context & { readonly settings: Pick<Settings, 'keepaliveInterval'> },
     private readonly options: EncryptionLayerOptions,
   ) {
-    this.handshaker = new Handshaker(options.crypto, options.cluster, options.address, (name) => this.onLimit(name));
+    if (options.mode.kind !== 'cluster') throw invalidSetting('a cluster key requires a cluster name');
+    this.handshaker = new Handshaker(options.crypto, options.mode.name, options.address, (name) => this.onLimit(name));
     this.maxDatagramsPerKey = options.maxDatagramsPerKey ?? MAX_DATAGRAMS_PER_KEY;
     this.setKeys(options.keys);
   }
@@ -184,7 +188,7 @@ export class EncryptionLayer implements Timer {
    * datagram or acknowledgment. Returns undefined if the datagram was dropped, which an event has then reported.
    */
   receive(datagram: Uint8Array, from: Peer): Uint8Array | undefined {
-    const rejection = checkClusterHeader(datagram, this.options.cluster, from, true);
+    const rejection = checkClusterHeader(datagram, this.options.mode, from, true);
     const result = rejection ?? this.dispatch(datagram, from);
     if (result instanceof Uint8Array) return result;
     this.context.outbox.emit(

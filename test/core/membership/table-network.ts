@@ -8,6 +8,7 @@ import { drawEpoch, joinOrigin } from '../../../src/core/protocol/epoch.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import type { LimitName } from '../../../src/core/protocol/limits.js';
 import { type MemberRecord, memberUpdate } from '../../../src/core/protocol/member.js';
+import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { type Packet, STANDARD_CAPABILITIES } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -92,6 +93,7 @@ export class TableNetwork {
       table,
       timers,
       carrier: new Node({
+        mode: COURSE_MODE,
         name,
         address,
         settings: { ...this.settings, antiEntropy: 0, idRecoveryTimeout: 0 },

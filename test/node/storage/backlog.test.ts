@@ -1,6 +1,7 @@
 // Tests that retention on disk spares the messages that no neighbor has.
 
 import { expect, test } from 'vitest';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { peer, vector } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
@@ -26,7 +27,7 @@ test.each([
 
 test('retention keeps the own messages of an earlier epoch until a reachable neighbor has them', () => {
   const disk = new TestLogDisk();
-  const options = { cluster: 'test', settings: { maxLogEntries: 10 } };
+  const options = { mode: clusterMode('test'), settings: { maxLogEntries: 10 } };
   const earlier = new StorageHarness(disk, { ...options, seed: 1, epoch: 'a'.repeat(16) });
   earlier.node.publish('only copy');
   earlier.save();
@@ -47,10 +48,10 @@ test('retention keeps the own messages of an earlier epoch until a reachable nei
 
 test('retention spares unsent messages for 30 s after a restart, and then reports their deletion', () => {
   const disk = new TestLogDisk();
-  const earlier = new StorageHarness(disk, { seed: 1, cluster: 'test', epoch: 'a'.repeat(16) });
+  const earlier = new StorageHarness(disk, { seed: 1, mode: clusterMode('test'), epoch: 'a'.repeat(16) });
   for (let count = 0; count < 40; count++) earlier.node.publish('x'.repeat(1_000));
   earlier.close();
-  const harness = new StorageHarness(disk, { seed: 2, cluster: 'test', retentionBytes: 20_000 });
+  const harness = new StorageHarness(disk, { seed: 2, mode: clusterMode('test'), retentionBytes: 20_000 });
   harness.now = 29_999;
   harness.runTimers();
   expect([harness.messages.size, harness.deletions]).toEqual([40, []]);

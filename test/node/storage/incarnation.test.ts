@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { peer } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
@@ -12,8 +13,8 @@ test.each([
   ['renews', 'a message that its log has lost', 1_001],
 ])('a restarted member %s its incarnation when it receives %s', (outcome, _message, publishedAt) => {
   const disk = new TestLogDisk();
-  const { incarnation } = new StorageHarness(disk, { seed: 1, cluster: 'test', now: 1_000 }).storage;
-  const ann = new StorageHarness(disk.afterKill(), { seed: 2, cluster: 'test', now: 2_000 });
+  const { incarnation } = new StorageHarness(disk, { seed: 1, mode: clusterMode('test'), now: 1_000 }).storage;
+  const ann = new StorageHarness(disk.afterKill(), { seed: 2, mode: clusterMode('test'), now: 2_000 });
   const fields = { publishedAt, requestId: '', requestIndex: 0, previous: undefined };
   ann.node.receive(peer(1), rumor(joinOrigin('Ann', '00000000000000aa'), 1, 'old', undefined, fields));
   ann.save();

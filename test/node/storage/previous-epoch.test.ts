@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { type MessageRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { peer, vector } from '../../core/node-harness.js';
@@ -15,7 +16,7 @@ const epoch = (run: number): string => String(run).repeat(16);
 
 function start(disk: TestLogDisk, run: number): StorageHarness {
   const settings = { originExpiry: EXPIRY_MS };
-  return new StorageHarness(disk, { seed: run, cluster: 'test', epoch: epoch(run), settings });
+  return new StorageHarness(disk, { seed: run, mode: clusterMode('test'), epoch: epoch(run), settings });
 }
 
 function publishAndStop(ann: StorageHarness, ...texts: string[]): void {

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { readLog, runSteps } from '../../../src/node/storage/log/read-log.js';
@@ -47,7 +48,7 @@ test('the state on disk stays bounded while origins come and go', { tags: ['slow
 
 test('the horizon prevents a second delivery after a restart', () => {
   const disk = new TestLogDisk();
-  const options = { seed: 1, cluster: 'test', memory: 8 * 8 * 1_600, settings: { originExpiry: 8_000 } };
+  const options = { seed: 1, mode: clusterMode('test'), memory: 8 * 8 * 1_600, settings: { originExpiry: 8_000 } };
   const fields = { publishedAt: VIRTUAL_EPOCH_MS - 60_000, requestId: '', requestIndex: 0, previous: undefined };
   const first = new StorageHarness(disk, options);
   for (let at = 0; at < 20; at++)
@@ -62,7 +63,7 @@ test('the horizon prevents a second delivery after a restart', () => {
 
 test('a restart does not reset the age of an origin', () => {
   const disk = new TestLogDisk();
-  const options = { seed: 1, cluster: 'test', settings: { originExpiry: 8_000 } };
+  const options = { seed: 1, mode: clusterMode('test'), settings: { originExpiry: 8_000 } };
   const bob = joinOrigin('Bob', '0'.repeat(16));
   const fields = { publishedAt: VIRTUAL_EPOCH_MS - 6_000, requestId: '', requestIndex: 0, previous: undefined };
   const first = new StorageHarness(disk, options);

@@ -2,6 +2,7 @@
 
 import type { Peer } from '../../../src/core/protocol/context.js';
 import { memoryLimits } from '../../../src/core/protocol/memory-limits.js';
+import { COURSE_MODE, type NodeMode } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
@@ -14,7 +15,7 @@ import type { TestLogDisk } from './log/test-log-disk.js';
 
 interface StorageHarnessOptions {
   readonly seed: number;
-  readonly cluster?: string;
+  readonly mode?: NodeMode;
   readonly epoch?: string;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number;
@@ -44,7 +45,7 @@ export class StorageHarness {
     private readonly disk: TestLogDisk,
     {
       seed,
-      cluster,
+      mode = COURSE_MODE,
       epoch,
       memory,
       settings,
@@ -57,7 +58,7 @@ export class StorageHarness {
     const random = new Random(seed);
     const options: NodeStorageOptions = {
       name: 'Ann',
-      cluster,
+      mode,
       defaultName: 'Ann',
       directory: 'ann-data',
       sync,
@@ -91,7 +92,7 @@ export class StorageHarness {
     };
     this.node = this.storage.attach(
       host,
-      (storage) => new NodeHarness({ name: 'Ann', cluster, epoch, storage, memory, settings: { ...settings } }),
+      (storage) => new NodeHarness({ name: 'Ann', mode, epoch, storage, memory, settings: { ...settings } }),
     );
     this.save();
   }

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Node } from '../../../src/core/node.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { Capability, LISTED_ORIGINS, rumor, status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
@@ -23,7 +24,7 @@ function observe(options: NodeHarnessOptions): Record<string, unknown> {
   node.run((core) => core.services.sendPrivate('hello', 'Ann'));
   const message = node.takePackets('private')[0]?.packet;
   const membership = { seeds: ['1'], tags: {}, isSeed: false };
-  const member = new NodeHarness({ seed: SEED, cluster: 'red', membership, settings, ...options });
+  const member = new NodeHarness({ seed: SEED, mode: clusterMode('red'), membership, settings, ...options });
   const stamp = member.wait(1_000).takePackets('handshake')[0]?.packet.stamp;
   return { challenge, privateId: message?.id, ackId: message?.route?.ackId, origin: member.node.origin, stamp };
 }

@@ -4,12 +4,14 @@
 // that load has caused can be recognized only in a run without crashes (Groce et al., "Swarm Testing", ISSTA 2012).
 
 import { BUILT_IN_STRATEGIES, defaultStrategy } from '../../../src/core/dissemination/built-in-strategies.js';
+import { type NodeMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import type { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import type { NodeDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
-import { clusterOf, EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
+import { resolveClusterConfig } from '../../../src/testbed/scenario/membership.js';
+import { EMPTY_SCENARIO, modeOf } from '../../../src/testbed/scenario/scenario.js';
 import type { NamedStrategy, ScenarioNode } from '../../../src/testbed/scenario/scenario-node.js';
 
 /** The probability of each feature, and the feature that it requires. A requirement precedes its dependents. */
@@ -178,16 +180,16 @@ export class Features {
       ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
       ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
     });
-    this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : defaultStrategy(false)];
+    this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : defaultStrategy(PLAIN_MODE)];
     const min = drawFrom(random, [1, 5, 50]);
     const max = (this.maxBaseDelayMs = this.has('reordering') ? min + 1 + random.below(40) : min);
     this.linkFaults = [{ kind: 'delay', distribution: 'uniform', min, max }, ...this.drawOtherLinkFaults()];
   }
 
-  /** The internal cluster name, as the testbed derives it from a user's options. */
-  get cluster(): string | undefined {
+  /** The mode, as the testbed derives it from a user's options. */
+  get nodeMode(): NodeMode {
     const cluster = this.has('cluster') ? 'simulation' : undefined;
-    return clusterOf({ ...EMPTY_SCENARIO, cluster, course: this.has('course mode') });
+    return modeOf({ ...EMPTY_SCENARIO, ...resolveClusterConfig({ cluster, course: this.has('course mode') }) });
   }
 
   has(feature: Feature): boolean {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
@@ -14,7 +15,7 @@ describe('a node that joins a cluster with recent history', () => {
   test('delivers the epochs of a node in order', async () => {
     const network = EmulatedEngine.open({
       seed: 1,
-      cluster: 'test',
+      mode: clusterMode('test'),
       settings: settings({}),
       nodes: [{ name: 'alice' }, { name: 'bob' }],
       links: makeLinks('line', 2, new Random(1)),

@@ -115,7 +115,7 @@ class Swarm {
       : drawFrom(random, ['line', 'ring', 'star', 'complete']);
     this.network = EmulatedEngine.open({
       seed,
-      cluster: features.cluster,
+      mode: features.nodeMode,
       encrypted: features.has('encryption'),
       membership: features.has('membership') ? { seeds: topology === undefined ? [`n${SEED_NODE}`] : [] } : undefined,
       settings: features.settings,

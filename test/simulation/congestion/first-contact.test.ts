@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
-import { PLAIN_CLUSTER } from '../../../src/core/protocol/cluster.js';
+import { clusterMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { linksBetween } from '../../support/graphs.js';
@@ -12,11 +12,11 @@ import { SLOW_LINK_SETTINGS } from './paths.js';
 
 const TIMEOUT_MS = 300_000;
 const LINE = { links: linksBetween(3, [0, 1, 1, 2]), settings: settings({}) };
-const MEMBERS = { cluster: 'test', settings: settings(SLOW_LINK_SETTINGS) };
+const MEMBERS = { mode: clusterMode('test'), settings: settings(SLOW_LINK_SETTINGS) };
 const NETWORKS = {
-  'plain nodes': { ...LINE, cluster: PLAIN_CLUSTER },
+  'plain nodes': { ...LINE, mode: PLAIN_MODE },
   'members with fixed links': { ...LINE, ...MEMBERS, membership: { seeds: [] } },
-  'nodes with a key': { ...LINE, cluster: 'test', encrypted: true },
+  'nodes with a key': { ...LINE, mode: clusterMode('test'), encrypted: true },
   // The seed has no room for all of these members, so it must redirect some of them.
   'joining members': { ...MEMBERS, links: linksBetween(20, []), membership: { seeds: ['n0'] } },
 };

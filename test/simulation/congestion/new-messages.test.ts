@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
-import { isNamedCluster, PLAIN_CLUSTER } from '../../../src/core/protocol/cluster.js';
 import { epochOf, joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { COURSE_MODE, clusterMode, type NodeMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
@@ -30,15 +30,15 @@ const HISTORY_MESSAGES = 3_000;
 const MAX_DELAY_MS = 2_000;
 
 /** Returns the time that new messages take to reach a node that catches up after a partition, in milliseconds. */
-function measureDelay(cluster: string | undefined, strategy: 'mongering' | 'tree', scenario: Scenario): number {
-  const isCluster = isNamedCluster(cluster);
+function measureDelay(mode: NodeMode, strategy: 'mongering' | 'tree', scenario: Scenario): number {
+  const isCluster = mode.kind === 'cluster';
   const { missed, origins = 1, publisher = 1, burst = 1 } = scenario;
   let isPartitioned = false;
   const rules = new LinkRules(() => 10);
   rules.add((from, to) => (isPartitioned && (from === RECEIVER || to === RECEIVER) ? DROP : PASS));
   const network = EmulatedEngine.open({
     seed: 1,
-    cluster,
+    mode,
     ...(isCluster && { membership: { seeds: ['n0'] } }),
     settings: DEFAULT_SETTINGS,
     nodes: [0, 1, 2].map((index) => ({ name: `n${index}` })),
@@ -79,14 +79,14 @@ function measureDelay(cluster: string | undefined, strategy: 'mongering' | 'tree
 }
 
 describe.each([
-  ['the course mode with mongering', undefined, 'mongering'],
-  ['the course mode with a tree', undefined, 'tree'],
-  ['the default mode with a tree', PLAIN_CLUSTER, 'tree'],
-  ['a cluster with mongering', 'default', 'mongering'],
-  ['a cluster with a tree', 'default', 'tree'],
-] as const)('%s', (_mode, cluster, strategy) => {
+  ['the course mode with mongering', COURSE_MODE, 'mongering'],
+  ['the course mode with a tree', COURSE_MODE, 'tree'],
+  ['the default mode with a tree', PLAIN_MODE, 'tree'],
+  ['a cluster with mongering', clusterMode('default'), 'mongering'],
+  ['a cluster with a tree', clusterMode('default'), 'tree'],
+] as const)('%s', (_name, mode, strategy) => {
   test('a new message and one missed message overtake the history of another origin', { tags: ['slow'] }, () => {
-    expect(measureDelay(cluster, strategy, { missed: 1 })).toBeLessThanOrEqual(MAX_DELAY_MS);
+    expect(measureDelay(mode, strategy, { missed: 1 })).toBeLessThanOrEqual(MAX_DELAY_MS);
   });
 
   test.each<[string, Scenario]>([
@@ -98,7 +98,7 @@ describe.each([
     ['a relay and no missed message', { missed: 0, publisher: 0, origins: 50, burst: 20 }],
   ])('a new message overtakes the history of other origins: %s', { tags: ['slow'] }, (_name, scenario) => {
     // Between plain nodes, the history of 50 long origins delays the message by 2.4 s.
-    const maxDelayMs = cluster === PLAIN_CLUSTER ? 3_000 : MAX_DELAY_MS;
-    expect(measureDelay(cluster, strategy, scenario)).toBeLessThanOrEqual(maxDelayMs);
+    const maxDelayMs = mode.kind === 'plain' ? 3_000 : MAX_DELAY_MS;
+    expect(measureDelay(mode, strategy, scenario)).toBeLessThanOrEqual(maxDelayMs);
   });
 });

@@ -3,8 +3,8 @@
 
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
-import { PLAIN_CLUSTER } from '../../../src/core/protocol/cluster.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
+import { COURSE_MODE, clusterMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS, settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
@@ -215,14 +215,15 @@ function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules)
   const isCluster = mode !== 'course' && mode !== 'default';
   const isSlow = path.bytesPerSecond < 12_500 || path.delayMs > 300;
   return EmulatedEngine.open({
+    mode: COURSE_MODE,
     seed,
     settings: settings(isCluster && isSlow ? SLOW_LINK_SETTINGS : {}),
     nodes: Array.from({ length: hops + 1 }, (_, index) => ({ name: `n${index}` })),
     links: linksBetween(hops + 1, Array.from({ length: hops }, (_, index) => [index, index + 1]).flat()),
     behavior,
-    ...(mode === 'default' && { cluster: PLAIN_CLUSTER, strategy: BUILT_IN_STRATEGIES.tree }),
+    ...(mode === 'default' && { mode: PLAIN_MODE, strategy: BUILT_IN_STRATEGIES.tree }),
     ...(isCluster && {
-      cluster: 'default',
+      mode: clusterMode('default'),
       encrypted: mode === 'encrypted cluster',
       membership: { seeds: [] },
       strategy: BUILT_IN_STRATEGIES.tree,

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
@@ -18,6 +19,7 @@ test('a restarted node recovers its IDs although its peer streams many other ori
 }, async () => {
   const rules = new LinkRules(() => 5);
   const network = EmulatedEngine.open({
+    mode: COURSE_MODE,
     seed: 1,
     settings: { ...DEFAULT_SETTINGS, extensions: true },
     nodes: [{ name: 'peer' }, { name: 'restarted' }],

@@ -3,6 +3,7 @@
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { epochOf, joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { IP_UDP_HEADER_BYTES, STANDARD_BUNDLE_BYTES } from '../../../src/core/protocol/limits.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
@@ -69,7 +70,7 @@ export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Prom
   const rules = new LinkRules((_from, _to, bytes) => (bytes + IP_UDP_HEADER_BYTES > MTU_BYTES ? DROP : delayMs));
   const network = EmulatedEngine.open({
     seed: 1,
-    cluster: 'default',
+    mode: clusterMode('default'),
     encrypted: true,
     membership: { seeds: ['n0'] },
     settings: DEFAULT_SETTINGS,

@@ -5,9 +5,9 @@ import { describe, expect, test } from 'vitest';
 import { strategyFactoryFromFunction } from '../../../src/core/dissemination/custom-strategy.js';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { MAX_CLUSTER_NAME_BYTES } from '../../../src/core/protocol/cluster.js';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import {
   ALL_ORIGINS,
   Capability,
@@ -25,6 +25,7 @@ import {
   want,
 } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
+import { MAX_CLUSTER_NAME_BYTES } from '../../../src/wire/cluster-name.js';
 import { type Bundle, bundle, encode } from '../../../src/wire/codec.js';
 import { GoNode } from '../../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
@@ -191,7 +192,7 @@ describe.each([1, MAX_CLUSTER_NAME_BYTES])('address validation with a cluster na
   test.each([false, true])(
     'a node with the longest name is validated and catches up (membership: %s)',
     (hasMembership) => {
-      const network = new MemoryNetwork(1, {}, cluster);
+      const network = new MemoryNetwork(1, {}, clusterMode(cluster));
       const nameOf = (letter: string): string =>
         letter.repeat(LIMITS.nameBytes - joinOrigin('', '0'.repeat(16)).length);
       const first = network.spawn({
@@ -219,7 +220,7 @@ test("a custom strategy's greeting fits in its budget with a cluster name of any
     return { onRumor() {} };
   });
   for (let length = 1; length <= MAX_CLUSTER_NAME_BYTES; length++) {
-    const network = new MemoryNetwork(1, {}, 'c'.repeat(length));
+    const network = new MemoryNetwork(1, {}, clusterMode('c'.repeat(length)));
     const sizes: number[] = [];
     network.attach(network.peer(9), (bytes) => sizes.push(bytes.length + HEADER_BYTES));
     const greeter = network.spawn({

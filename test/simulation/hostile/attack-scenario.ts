@@ -2,6 +2,7 @@
 
 import { expect } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
+import type { NodeMode } from '../../../src/core/protocol/node-mode.js';
 import type { Packet } from '../../../src/core/protocol/packet.js';
 import { encode } from '../../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
@@ -22,11 +23,11 @@ export class AttackScenario {
       readonly seed?: number;
       readonly extensions?: boolean;
       readonly size?: number;
-      readonly cluster?: string | undefined;
+      readonly mode?: NodeMode | undefined;
       readonly hasMembership?: boolean;
     } = {},
   ) {
-    this.network = new MemoryNetwork(options.seed ?? 1, {}, options.cluster);
+    this.network = new MemoryNetwork(options.seed ?? 1, {}, options.mode);
     const { extensions = true } = options;
     const membership = options.hasMembership ? { seeds: [], tags: {}, isSeed: true } : undefined;
     this.nodes = ring(this.network, options.size ?? 6, { extensions }, undefined, membership);

@@ -4,6 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
+import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import { isRumor, privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
@@ -43,6 +44,7 @@ class Target {
 
   constructor() {
     this.endpoint = new Endpoint({
+      mode: COURSE_MODE,
       name: NAME,
       settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
       random: new Random(SEED),

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
+import { COURSE_MODE, clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { withEnvelope } from '../../../src/wire/envelope.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replayHint, seeds } from '../../support/seeds.js';
@@ -19,10 +20,10 @@ const MODES = ['no cluster', 'cluster', 'membership'] as const;
 test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const)))(
   'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d, %s)',
   { tags: ['slow'] },
-  (seed, mode) => {
-    const cluster = mode === 'no cluster' ? undefined : 'red';
-    const hasMembership = mode === 'membership';
-    const scenario = new AttackScenario({ seed, size: 3, cluster, hasMembership });
+  (seed, setup) => {
+    const mode = setup === 'no cluster' ? COURSE_MODE : clusterMode('red');
+    const hasMembership = setup === 'membership';
+    const scenario = new AttackScenario({ seed, size: 3, mode, hasMembership });
     const { network, nodes } = scenario;
     const drops = new Set<string>();
     for (const node of nodes) node.onEvent = (event) => void (event.kind === 'dropped' && drops.add(event.reason));
@@ -40,7 +41,7 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
       network.attach(sender.address, (bytes, from) => {
         sender.received += bytes.length + IP_UDP_HEADER_BYTES;
         const response = sender.isValidated ? respondToChallenge(bytes) : undefined;
-        if (response !== undefined) network.send(withEnvelope(response, cluster), sender.address, from);
+        if (response !== undefined) network.send(withEnvelope(response, mode), sender.address, from);
       });
       return sender;
     });
@@ -52,7 +53,7 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
         fuzzer.pick(sender.isValidated ? PACKET_KINDS : UNVALIDATED_PEER_KINDS),
         !sender.isValidated,
       );
-      const bytes = fuzzer.wrap(packet, cluster);
+      const bytes = fuzzer.wrap(packet, mode);
       sender.sent += bytes.length + IP_UDP_HEADER_BYTES;
       network.send(bytes, sender.address, fuzzer.pick(nodes).address);
     });
@@ -60,7 +61,7 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
     scenario.expectBounded();
     for (const { node } of hasMembership ? nodes : [])
       expect(node.membership?.list(), replayHint(seed)).toMatchObject(names.map((name) => ({ name, state: 'alive' })));
-    const reasons = ['bad-fragment', 'bad-status', ...(cluster === undefined ? [] : ['bad-epoch'])];
+    const reasons = ['bad-fragment', 'bad-status', ...(mode.kind === 'course' ? [] : ['bad-epoch'])];
     expect([...drops], replayHint(seed)).toEqual(expect.arrayContaining(reasons));
     for (const { sent, received } of senders.slice(VALIDATED_SENDERS))
       expect(received, replayHint(seed)).toBeLessThanOrEqual(3 * sent);

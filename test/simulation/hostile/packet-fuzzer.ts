@@ -3,6 +3,7 @@
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { handshake, MIN_STAMP } from '../../../src/core/protocol/link-packet.js';
+import { clusterMode, type NodeMode } from '../../../src/core/protocol/node-mode.js';
 import {
   Capability,
   historyPacket,
@@ -134,7 +135,7 @@ export class PacketFuzzer {
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
     this.isImpersonating = false;
-    if (kind === 'packet') return this.wrap(this.next(this.pick(UNVALIDATED_PEER_KINDS), isSilent), 'red');
+    if (kind === 'packet') return this.wrap(this.next(this.pick(UNVALIDATED_PEER_KINDS), isSilent), clusterMode('red'));
     if (kind === 'fragment' && this.random.chance(0.5)) return this.fragment();
     if (kind === 'handshake' && this.random.chance(0.7)) return this.handshake();
     if (kind === 'status' && this.random.chance(0.3)) return this.history();
@@ -146,9 +147,9 @@ export class PacketFuzzer {
   }
 
   /** Puts a packet in the envelope of `cluster`, if any. Some envelopes state an arbitrary version or are corrupted. */
-  wrap(packet: Uint8Array, cluster: string | undefined): Uint8Array {
-    if (cluster === undefined) return packet;
-    const envelope = withEnvelope(packet, cluster);
+  wrap(packet: Uint8Array, mode: NodeMode): Uint8Array {
+    if (mode.kind === 'course') return packet;
+    const envelope = withEnvelope(packet, mode);
     this.buffer.set(envelope);
     const end = this.random.chance(0.05)
       ? this.writeField(ENVELOPE_FIELD_NUMBERS.version, { name: 'version', kind: 'uint32' }, envelope.length)

@@ -4,6 +4,7 @@ import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-st
 import type { Membership } from '../../../src/core/membership/membership.js';
 import { epochOf } from '../../../src/core/protocol/epoch.js';
 import type { MemberChangeReason } from '../../../src/core/protocol/member.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
@@ -59,7 +60,7 @@ export class EmulatedCluster {
     ]);
     this.network = EmulatedEngine.open({
       seed,
-      cluster: 'default',
+      mode: clusterMode('default'),
       encrypted: isEncrypted,
       membership: { seeds: links === undefined ? ['n0'] : [] },
       settings: settings(changes),

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { epochOf, joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
@@ -17,7 +18,7 @@ const JOINER = 3;
 function openCluster(messages: readonly (readonly [number, number])[]) {
   const network = EmulatedEngine.open({
     seed: 1,
-    cluster: 'default',
+    mode: clusterMode('default'),
     membership: { seeds: ['n0'] },
     settings: DEFAULT_SETTINGS,
     nodes: [0, 1, 2, 3].map((index) => ({ name: `n${index}` })),

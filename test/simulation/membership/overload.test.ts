@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { createContent } from '../../../src/core/protocol/content.js';
+import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
@@ -19,7 +20,7 @@ test('a joiner names a member whose disk is stuck, and skips only when that memb
   const faults = new ActiveFaults(new Random(1), ['n0', 'n1'], []);
   const network = EmulatedEngine.open({
     seed: 1,
-    cluster: 'default',
+    mode: clusterMode('default'),
     membership: { seeds: ['n0'] },
     settings: settings({ maxLogEntries: 8 }),
     strategy: BUILT_IN_STRATEGIES.tree,

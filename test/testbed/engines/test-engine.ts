@@ -2,8 +2,8 @@
 
 import { onTestFinished } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
-import { PLAIN_CLUSTER } from '../../../src/core/protocol/cluster.js';
 import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
+import { PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
@@ -25,8 +25,8 @@ export const IDEAL_LINKS: LinkBehavior = {
 /** Maximum network time to wait for an expected state, in milliseconds. */
 export const TIMEOUT_MS = 15_000;
 
-export const DEFAULT_MODE = { cluster: PLAIN_CLUSTER, strategy: BUILT_IN_STRATEGIES.tree };
-export const COURSE_MODE = { cluster: undefined, strategy: BUILT_IN_STRATEGIES.mongering };
+export const DEFAULT_MODE = { mode: PLAIN_MODE, strategy: BUILT_IN_STRATEGIES.tree };
+export const COURSE_MODE = { mode: { kind: 'course' } as const, strategy: BUILT_IN_STRATEGIES.mongering };
 
 interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes'>> {
   readonly nodes?: number;

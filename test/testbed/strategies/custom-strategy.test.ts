@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
 import type { CheckedReport } from '../../../src/testbed/report/results.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { formatStrategyReference, parseStrategyReference } from '../../../src/testbed/scenario/strategy-reference.js';
@@ -70,7 +71,7 @@ describe('custom strategies', () => {
   }, async () => {
     const { result } = await run(FLOOD, {
       engine: 'local',
-      course: true,
+      mode: COURSE_MODE,
       settings: { antiEntropy: 200 },
       end: { kind: 'at', ms: 1_000 },
     });

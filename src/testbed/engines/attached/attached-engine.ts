@@ -11,9 +11,9 @@ import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
 import { formatAddress } from '../../../core/protocol/address.js';
-import { toModeOptions } from '../../../core/protocol/cluster.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { toModeOptions } from '../../../core/protocol/node-mode.js';
 import type {
   SentDatagram,
   UpdateAttachmentResponse,
@@ -131,7 +131,7 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
   /** Creates the attachment without contacting the node. Throws INVALID_CREDENTIALS if the credentials are unusable. */
   private createAttachment({ node, settings, strategy, membership }: NodeInit, entry: AttachedNode): NodeAttachment {
     const { seed, storage } = this.options;
-    const { course, cluster = '' } = toModeOptions(this.options.cluster);
+    const { course, cluster = '' } = toModeOptions(this.options.mode);
     const requested = {
       settings: toNumericSettings(settings),
       strategy: strategy.name,

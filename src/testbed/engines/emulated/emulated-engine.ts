@@ -252,7 +252,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       name,
       settings,
       strategy,
-      cluster: this.options.cluster,
+      mode: this.options.mode,
       membership,
       detectsStalls: isMonitored,
       simple: strategy.isSimple === true,

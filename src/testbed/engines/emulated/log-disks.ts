@@ -109,14 +109,14 @@ export class LogDisks {
     this.diskOf(index)?.completeOperations();
   }
 
-  private storageOptionsOf(index: number, { name, cluster, settings, toWall }: NodeOptions): NodeStorageOptions {
+  private storageOptionsOf(index: number, { name, mode, settings, toWall }: NodeOptions): NodeStorageOptions {
     const start = this.starts.get(index);
     const random = new Random(this.seed).fork(`log of ${name}, start ${start}`);
     const { sync = 'always', retentionSize, retentionAge } = this.behaviorOf(index);
     return {
       name,
       defaultName: name,
-      cluster,
+      mode,
       directory: formatAddress(this.host.peer(index)),
       sync,
       retention: { bytes: retentionSize, age: retentionAge },

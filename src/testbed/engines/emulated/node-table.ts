@@ -4,6 +4,7 @@
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import type { NodeMode } from '../../../core/protocol/node-mode.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { encode, type WirePacket } from '../../../wire/codec.js';
 import { withEnvelope } from '../../../wire/envelope.js';
@@ -18,9 +19,9 @@ import type { MemoryDisk } from './memory-disk.js';
 /** A datagram in the emulator: either packet objects or their encoded bytes. */
 export type Datagram = WirePacket | Uint8Array;
 
-/** Returns the bytes that a node in `cluster` puts on the wire. */
-export function encodeDatagram(datagram: Datagram, cluster?: string): Uint8Array {
-  return datagram instanceof Uint8Array ? datagram : withEnvelope(encode(datagram, 'course'), cluster);
+/** Returns the bytes that a node in `mode` puts on the wire. */
+export function encodeDatagram(datagram: Datagram, mode: NodeMode): Uint8Array {
+  return datagram instanceof Uint8Array ? datagram : withEnvelope(encode(datagram, 'course'), mode);
 }
 
 /** A datagram that has been sent but not yet delivered. */

@@ -129,7 +129,7 @@ export abstract class Simulator implements Outbox {
   constructor(protected readonly options: EmulatedOptions) {
     const { seed, settings, links, audit, storage, programs } = options;
     this.behavior = options.behavior;
-    this.overheadBytes = datagramOverheadBytes(options.cluster, options.encrypted === true);
+    this.overheadBytes = datagramOverheadBytes(options.mode, options.encrypted === true);
     this.hasPrograms = options.createStdioNodes !== undefined;
     this.nodes = new EmulatedNodeTable(settings);
     this.links = new LinkTable(links);
@@ -260,7 +260,7 @@ export abstract class Simulator implements Outbox {
     if (layer !== undefined) return layer;
     layer = new EncryptionLayer(core.context, {
       ...emulateEncryption(core.context.secureRandom('encryption')),
-      cluster: core.cluster as string,
+      mode: core.mode,
       address: formatAddress(this.peer(this.current)),
       transmit: (datagram, to, content) => this.transmit(datagram, to, datagram.length, content),
     });
@@ -284,7 +284,7 @@ export abstract class Simulator implements Outbox {
   }
 
   private read(bytes: Uint8Array, from: Peer, node: Node): WirePacket | undefined {
-    const rejection = checkClusterHeader(bytes, node.cluster, from);
+    const rejection = checkClusterHeader(bytes, node.mode, from);
     if (rejection !== undefined) {
       this.emit(rejection);
       return undefined;
@@ -402,11 +402,11 @@ export abstract class Simulator implements Outbox {
 
   /** Sends a packet in one datagram. `size` is the size of the packet without the envelope. */
   private transmitWhole(packet: WirePacket, to: Peer, size: number): void {
-    const { cluster, encrypted } = this.options;
+    const { mode, encrypted } = this.options;
     if (encrypted === true) return this.encryption.send(packet, encode(packet, 'course'), to);
-    if (this.datagramObservers.length === 0) return this.transmit(packet, to, sizeWithEnvelope(size, cluster));
+    if (this.datagramObservers.length === 0) return this.transmit(packet, to, sizeWithEnvelope(size, mode));
     const dialect = packet.kind === 'private' ? this.node(this.current).peers.dialect(to) : 'course';
-    const bytes = withEnvelope(encode(packet, dialect), cluster);
+    const bytes = withEnvelope(encode(packet, dialect), mode);
     this.transmit(bytes, to, bytes.length);
   }
 
@@ -431,7 +431,7 @@ export abstract class Simulator implements Outbox {
     this.sent.bytes += bytes;
     const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
     const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
-    this.digest?.packet(now, from, to, delay, encodeDatagram(datagram, this.options.cluster));
+    this.digest?.packet(now, from, to, delay, encodeDatagram(datagram, this.options.mode));
     if (observers.wantsPackets) {
       const seen = content ?? datagram;
       const isBytes = seen instanceof Uint8Array;
@@ -449,7 +449,7 @@ export abstract class Simulator implements Outbox {
     }
     if (delay === DROP) return;
     const change = behavior.changeOf(from, to, now);
-    const arriving = change === undefined ? datagram : change(encodeDatagram(datagram, this.options.cluster));
+    const arriving = change === undefined ? datagram : change(encodeDatagram(datagram, this.options.mode));
     this.queue.put(roundToMicroseconds(now + delay), {
       to,
       from,

@@ -3,9 +3,9 @@
 
 import { type GrpcServer, serveNode } from '../../../api/serve-node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
-import { toModeOptions } from '../../../core/protocol/cluster.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
+import { toModeOptions } from '../../../core/protocol/node-mode.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { type LogEntry, summarize } from '../../../core/rumors/log-entry.js';
 import { withBackpressure } from '../../../node/control/backpressure.js';
@@ -45,13 +45,13 @@ export class LocalEngine extends SocketEngine {
   }
 
   protected async startNode(init: NodeInit): Promise<NodeInstance> {
-    const { name, cluster, membership, clusterKey, peers, strategy, settings, seed, data } = init;
+    const { name, mode, membership, clusterKey, peers, strategy, settings, seed, data } = init;
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
     const node = await startOnGossipPort(init, (gossipAddress) =>
       openUdpNode({
         name,
-        ...toModeOptions(cluster),
+        ...toModeOptions(mode),
         membership: membership !== undefined,
         // A seed is recognized by finding itself in the list.
         join: this.membership?.seeds,

@@ -4,7 +4,6 @@
 import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
-import { isNamedCluster } from '../../../core/protocol/cluster.js';
 import { type ExternalProgram, programForNode } from '../../scenario/external/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
@@ -116,7 +115,7 @@ export function buildNodeFlags(
   tokenFile: string | undefined,
   gossipAddress = '127.0.0.1:0',
 ): readonly string[] {
-  const { name, cluster, clusterKey, peers, seed, strategy, data, files, settings: requested } = init;
+  const { name, mode, clusterKey, peers, seed, strategy, data, files, settings: requested } = init;
   return [
     `--name=${name}`,
     '--ui-port=0',
@@ -127,8 +126,8 @@ export function buildNodeFlags(
     '--ready',
     '--output=text', // Print the same lines as on the other engines, in every mode.
     `--strategy=${strategy.name}`,
-    `--course=${cluster === undefined}`,
-    ...(isNamedCluster(cluster) ? [`--cluster=${cluster}`, ...buildMembershipFlags(init)] : []),
+    `--course=${mode.kind === 'course'}`,
+    ...(mode.kind === 'cluster' ? [`--cluster=${mode.name}`, ...buildMembershipFlags(init)] : []),
     ...(clusterKey === undefined ? [] : [`--cluster-key=${clusterKey}`]),
     ...(tokenFile === undefined ? [] : [`--token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`--data=${data}`, '--forget-peers']),

@@ -413,7 +413,7 @@ class VectorMirror {
 
   /** Fetches the version vector to account for route rumors and retried messages, which the watch does not report. */
   private async poll(): Promise<void> {
-    if (this.isPolling || (this.init.cluster === undefined && !this.init.mayHaveRouteRumors())) return;
+    if (this.isPolling || (this.init.mode.kind === 'course' && !this.init.mayHaveRouteRumors())) return;
     this.isPolling = true;
     const { connection, signal } = this;
     const { versionVector } = await connection.node

@@ -29,6 +29,7 @@ import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { MIN_EVIDENCE_AGE_MS } from '../../../core/peers/reachability.js';
 import { createContent, textOf } from '../../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
+import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
 import * as api from '../../../gen/peerster/v1/node.js';
 import { Waiter } from '../../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../../node/control/node-control.js';
@@ -184,6 +185,7 @@ export function createExternalNodeControl(engine: Engine, node: ExternalNode): R
   const { time } = engine;
   const { name, incarnationId: incarnation, gossipAddress, startTime, inferredState, record } = node;
   const view: NodeView = {
+    mode: COURSE_MODE,
     log: record.log,
     vector: () => inferredState.vector(),
     nextId: (origin) => inferredState.nextId(origin),

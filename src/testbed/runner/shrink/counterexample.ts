@@ -8,6 +8,7 @@
 import type { Node } from '../../../core/node.js';
 import { textOf } from '../../../core/protocol/content.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
+import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
 import { isRumor, isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
 import { formatCount } from '../../../text/format.js';
 import { OriginFormatter } from '../../../text/origin.js';
@@ -334,6 +335,7 @@ class CounterexampleBuilder {
       if (event.event === 'timer') timers.push({ ...event, now: event.now + startedAt });
     };
     const network = EmulatedEngine.open({
+      mode: COURSE_MODE,
       links: this.links,
       nodes: this.names.map((name) => ({ name })),
       seed: this.seed,

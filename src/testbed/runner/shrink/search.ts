@@ -4,7 +4,9 @@
 // failure does not need. `simplify` then makes the remainder easier to read, for example by rounding times and making
 // faults permanent. Both propose candidates to a `ShrinkSearch`, which keeps a candidate only if it fails in the same
 // way as the original.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { type Assertion, assertionTimes } from '../../scenario/assertion.js';
 import { checkScenario, initialStateOf } from '../../scenario/checks/scenario.js';
@@ -463,7 +465,7 @@ export class ShrinkSearch {
     const own = {
       ...scenario,
       programs: [],
-      course: true,
+      mode: COURSE_MODE,
       settings: { ...scenario.settings, ...BASELINE_SETTINGS },
     };
     const failures = await Promise.all(seeds.map((seed) => runTrial(own, { ...this.options, seed }).catch(String)));

@@ -209,12 +209,12 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
 
 /** Reports an invalid cluster name, and the programs, strategies and settings that a cluster does not support. */
 function* clusterProblems(scenario: Scenario): Generator<ScenarioProblem> {
-  const { cluster, programs, overrides, timeline } = scenario;
-  if (cluster === undefined) return;
-  yield* catchProblems(scenario, () => validateClusterName(cluster));
-  for (const where of programs) yield { where, message: courseRequiredError('an external program', cluster).message };
+  const { mode, programs, overrides, timeline } = scenario;
+  if (mode.kind !== 'cluster') return;
+  yield* catchProblems(scenario, () => validateClusterName(mode.name));
+  for (const where of programs) yield { where, message: courseRequiredError('an external program', mode).message };
   const check = (where: object, part: Pick<Partial<NodeOverride>, 'strategy'>, own: Partial<Settings> = {}) =>
-    catchProblems(where, () => validateModeFeatures(cluster, own, part.strategy === 'simple'));
+    catchProblems(where, () => validateModeFeatures(mode, own, part.strategy === 'simple'));
   for (const part of [scenario, ...overrides]) yield* check(part, part, part.settings);
   for (const entry of timeline) if (entry.action.do === 'add') yield* check(entry, entry.action, entry.action.settings);
 }

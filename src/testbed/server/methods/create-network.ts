@@ -6,6 +6,7 @@ import { hasCallerScope } from '../../../api/access/scope.js';
 import { enumToString } from '../../../api/messages/enums.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { COURSE_MODE, type NodeMode, toModeOptions } from '../../../core/protocol/node-mode.js';
 import { checkSettings } from '../../../core/protocol/settings.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
 import { validateClusterName } from '../../../node/option-checks.js';
@@ -355,10 +356,7 @@ function* scenarioFromFile(
     name: memory.network,
     engine,
     seed,
-    ...checkClusterKeys({
-      course: request.course || scenario.course,
-      cluster: readCluster(request) ?? scenario.cluster,
-    }),
+    mode: overrideMode(scenario.mode, request),
     strategy,
     storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
     programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
@@ -404,10 +402,17 @@ function readCluster({ cluster }: CreateNetworkRequest): string | undefined {
   return cluster === '' ? undefined : validateClusterName(cluster);
 }
 
+/** Applies a request's `course` and `cluster` fields to the mode of a network file. */
+function overrideMode(mode: NodeMode, request: CreateNetworkRequest): NodeMode {
+  const { course, cluster } = toModeOptions(mode);
+  const keys = { course: request.course || course, cluster: readCluster(request) ?? cluster };
+  return resolveClusterConfig(checkClusterKeys(keys)).mode;
+}
+
 function readClusterKeys(
   request: CreateNetworkRequest,
   policy: ProgramPolicy,
-): Pick<Scenario, 'course' | 'cluster' | 'membership' | 'encrypted'> {
+): Pick<Scenario, 'mode' | 'membership' | 'encrypted'> {
   const { course, join, membership, tags, encrypted, nodes } = request;
   const keys = { course, cluster: readCluster(request), join, membership: membership || undefined, tags, encrypted };
   const config = resolveClusterConfig(checkClusterKeys(keys));
@@ -415,7 +420,7 @@ function readClusterKeys(
   const hasCourseNode = nodes.some((node) =>
     requiresCourseMode(readScenarioNode(node, node.name, readProgram(node.program, policy))),
   );
-  return hasCourseNode && config.cluster === undefined ? { ...config, course: true } : config;
+  return hasCourseNode && config.mode.kind === 'plain' ? { ...config, mode: COURSE_MODE } : config;
 }
 
 /** Returns the keys unchanged. Throws INVALID_SETTING if they contradict each other. */

@@ -2,6 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { strategyFactoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
+import { COURSE_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -25,6 +26,7 @@ function open(options: Partial<EmulatedOptions> = {}): EmulatedEngine {
   const links = makeLinks('line', 3, new Random(1));
   const nodes = ['ann', 'bob', 'cid'].map((name) => ({ name }));
   const network = EmulatedEngine.open({
+    mode: COURSE_MODE,
     seed: 1,
     settings: QUIET,
     behavior: { ...IDEAL_LINKS, transitTime: () => 20 },

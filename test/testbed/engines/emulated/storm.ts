@@ -4,6 +4,7 @@
 // changes. The invariants are checked after every step of every node. Finally, all faults are healed, and every running
 // node must end up with the same messages.
 
+import { COURSE_MODE } from '../../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../../src/testbed/engines/convergence.js';
@@ -85,6 +86,7 @@ class Storm {
     const drawn = settings(this.drawSettings());
     this.sendsRoutes = drawn.routeRumorInterval > 0;
     this.network = EmulatedEngine.open({
+      mode: COURSE_MODE,
       seed,
       settings: drawn,
       nodes: names.map((name) => ({ name })),

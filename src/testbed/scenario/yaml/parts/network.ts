@@ -16,13 +16,7 @@ import {
 } from '../../external/external-program.js';
 import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
 import { validateTestbedNodeName } from '../../node-name.js';
-import {
-  EMPTY_SCENARIO,
-  isCourseMode,
-  type NodeOverride,
-  type Scenario,
-  type ScenarioTopology,
-} from '../../scenario.js';
+import { EMPTY_SCENARIO, modeOf, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';
 import { parseLatencyMatrix } from '../../topology/formats/latency-matrix.js';
@@ -528,7 +522,7 @@ type ParsedKeys = NonNullable<ReturnType<typeof fields.read>>;
 
 /** Returns an error message if the keys that select the mode contradict each other. */
 function findModeConflict(keys: ParsedKeys): string | undefined {
-  if (keys.course === false && isCourseMode(toScenario(keys)))
+  if (keys.course === false && modeOf(toScenario(keys)).kind === 'course')
     return 'external programs, "profile", the simple strategy and "extensions: false" require the course mode; remove them or "course: false"';
   return findClusterConfigConflict({ ...keys, course: selectsCourse(keys) });
 }
@@ -552,6 +546,8 @@ function toScenario(parsed: ParsedKeys): Scenario {
     end,
     timeout,
     assert: assertions = [],
+    course: _course,
+    cluster,
     ...given
   } = parsed;
   return {
@@ -560,7 +556,7 @@ function toScenario(parsed: ParsedKeys): Scenario {
     ...(given as Partial<Scenario>),
     ...resolveClusterConfig({
       course: selectsCourse(parsed),
-      cluster: given.cluster,
+      cluster,
       join,
       membership,
       tags,

@@ -1,6 +1,8 @@
 // Formats a scenario as a network file that reproduces the same runs. `peerster network shrink` uses this to print a
 // minimal reproduction.
+
 import { stringify } from 'yaml';
+import { toModeOptions } from '../../../../core/protocol/node-mode.js';
 import { Random } from '../../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../churn/churn.js';
 import { DISK_FIELDS, type DiskBehavior } from '../../disk-behavior.js';
@@ -105,14 +107,15 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
     mobility,
     end,
   } = scenario;
+  const { course, cluster } = toModeOptions(scenario.mode);
   const traced = scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? entriesOf(churn) : []));
   return [
     {
       name: omitDefault('', name),
       engine: engine === 'attached' ? undefined : omitDefault(defaultEngineFor(programs), engine),
       seed,
-      course: omitDefault(false, scenario.course),
-      cluster: scenario.cluster,
+      course: omitDefault(false, course),
+      cluster,
       join: scenario.membership?.seeds,
       membership: scenario.membership?.seeds.length === 0 || undefined,
       tags: scenario.membership?.tags,
