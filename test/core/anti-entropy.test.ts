@@ -12,10 +12,10 @@ import {
   status,
   want,
 } from '../../src/core/protocol/packet.js';
-import { NodeHarness, peer, peers, vector } from './node-harness.js';
+import { CourseHarness, courseVector, MODES, NodeHarness, peer, peers } from './node-harness.js';
 
-test('anti-entropy sends the version vector to one peer in every period', () => {
-  const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0, coin: 0 } })
+test.each(MODES)('anti-entropy sends the version vector to one peer in every period ($name mode)', ({ Harness }) => {
+  const node = new Harness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0, coin: 0 } })
     .publish('x')
     .clear();
   const statuses = node.wait(500_000).takeStatuses();
@@ -43,7 +43,7 @@ test('anti-entropy adds jitter to its period so that nodes do not synchronize', 
 });
 
 test('a period of 0 disables anti-entropy', () => {
-  const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 0 } });
+  const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 0, originExpiry: 0 } });
   expect(node.wait(100_000).takeSent()).toEqual([]);
   expect(node.node.nextDeadline).toBe(Number.POSITIVE_INFINITY);
 });
@@ -57,7 +57,7 @@ test('anti-entropy sends nothing without peers and starts sending once a peer is
   expect(new Set(contacted.map(({ to }) => to))).toEqual(new Set([peer(1)]));
 });
 
-describe('Status packets sent ahead of the anti-entropy schedule', () => {
+describe('Status packets that rumor mongering sends ahead of the anti-entropy schedule', () => {
   const [a, b, c, d] = peers(4) as [Peer, Peer, Peer, Peer];
 
   /**
@@ -65,11 +65,11 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
    * interfere.
    */
   function node(settings = {}): NodeHarness {
-    const harness = new NodeHarness({
+    const harness = new CourseHarness({
       peers: [a, b, c, d],
       settings: { coin: 0, antiEntropy: 1_000_000, ...settings },
     });
-    for (const peer of [a, b, c, d]) harness.receive(peer, vector());
+    for (const peer of [a, b, c, d]) harness.receive(peer, courseVector());
     return harness.wait(10).clear();
   }
 
@@ -79,7 +79,7 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
    */
   function endMongering(harness: NodeHarness): Peer {
     const to = harness.receive(a, rumor('Ann', 1, 'x')).takeRumors()[0]?.to as Peer;
-    harness.wait(1).receive(to, vector('Ann', 2)).clear();
+    harness.wait(1).receive(to, courseVector('Ann', 2)).clear();
     return to;
   }
 
@@ -102,7 +102,7 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
       const harness = node();
       const to = endMongering(harness);
       const [one, other] = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
-      harness.receive(one, vector('Ann', 2));
+      harness.receive(one, courseVector('Ann', 2));
       expect(contacted(harness, 1_000)).toEqual([other]);
     });
 
@@ -134,7 +134,7 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
 
   test('anti-entropy still runs if the Status packets sent ahead of schedule cover only part of a large version vector', () => {
     const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, extensions: 1, ackDelay: 0 };
-    const harness = new NodeHarness({ peers: [a, b, c, d], settings: { coin: 0, ...settings } });
+    const harness = new CourseHarness({ peers: [a, b, c, d], settings: { coin: 0, ...settings } });
     for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Capability.bundles));
     for (let at = 0; at < 500; at++) harness.receive(a, rumor(`an origin with the number ${at}`, 1, 'x'));
     harness.wait(10_000).clear();
@@ -161,7 +161,7 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
     let statuses = 0;
     for (let id = 1; id <= 1_000; id++) {
       const rumors = harness.receive(a, rumor('Ann', id, 'x')).takeRumors();
-      for (const { to } of rumors) harness.receive(to, vector('Ann', id + 1));
+      for (const { to } of rumors) harness.receive(to, courseVector('Ann', id + 1));
       statuses += harness
         .wait(1)
         .takeStatuses()
@@ -173,9 +173,9 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
 
   test('a node may immediately request more rumors from a peer that has just delivered a new rumor', () => {
     const harness = node();
-    expect(harness.receive(b, vector('Ann', 2)).takeStatuses()).toHaveLength(1);
-    expect(harness.receive(b, vector('Ann', 2)).takeStatuses()).toEqual([]);
+    expect(harness.receive(b, courseVector('Ann', 2)).takeStatuses()).toHaveLength(1);
+    expect(harness.receive(b, courseVector('Ann', 2)).takeStatuses()).toEqual([]);
     harness.receive(b, rumor('Ann', 1, 'x')).clear();
-    expect(harness.receive(b, vector('Ann', 3)).takeStatuses()).toHaveLength(1);
+    expect(harness.receive(b, courseVector('Ann', 3)).takeStatuses()).toHaveLength(1);
   });
 });

@@ -10,7 +10,14 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import { rumorOrRoute } from '../support/messages.js';
-import { NodeHarness, type NodeHarnessOptions, peer, rumorsOf, vector } from './node-harness.js';
+import {
+  CourseHarness,
+  courseVector,
+  type NodeHarness,
+  type NodeHarnessOptions,
+  peer,
+  rumorsOf,
+} from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
@@ -24,21 +31,21 @@ function queriesOf(harness: NodeHarness) {
 
 /** Returns a node with a log of 20 entries whose two neighbors are reachable course nodes. */
 function open(settings: NodeHarnessOptions['settings'] = { maxLogEntries: 20 }): NodeHarness {
-  return new NodeHarness({ peers: [a, b], settings }).receive(a, vector()).receive(b, vector());
+  return new CourseHarness({ peers: [a, b], settings }).receive(a, courseVector()).receive(b, courseVector());
 }
 
 describe('ProgressTracker', () => {
   test('counts the messages that the fastest reachable neighbor is missing', () => {
     const harness = open().publish(...texts(9));
-    expect(harness.receive(a, vector('Me', 3)).receive(b, vector('Me', 8)).node.backlogCount).toBe(2);
+    expect(harness.receive(a, courseVector('Me', 3)).receive(b, courseVector('Me', 8)).node.backlogCount).toBe(2);
     harness.run((node) => node.removePeer(b));
     expect(harness.node.backlogCount).toBe(7);
   });
 
   test('counts messages again after a neighbor has lost them, but not after a reordered Status', () => {
     const harness = open().publish(...texts(4));
-    expect(harness.receive(a, vector('Me', 5), vector('Me', 3)).node.backlogCount).toBe(0);
-    expect(harness.receive(a, vector()).node.backlogCount).toBe(4);
+    expect(harness.receive(a, courseVector('Me', 5), courseVector('Me', 3)).node.backlogCount).toBe(0);
+    expect(harness.receive(a, courseVector()).node.backlogCount).toBe(4);
   });
 
   test('does not apply a report to messages that are published later', () => {
@@ -49,7 +56,7 @@ describe('ProgressTracker', () => {
 
   test('sends queries only while a watch is open, and then tracks the origins of other nodes', () => {
     const report = (nextId: number) => status([want('Ann', nextId)], ALL_ORIGINS, STANDARD_CAPABILITIES);
-    const harness = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
+    const harness = new CourseHarness({ peers: [a], settings: { extensions: 1 } });
     const { progress } = harness.node;
     harness.receive(a, report(1), rumorOrRoute('Ann', 1, 'x'), rumorOrRoute('Ann', 2, 'y'));
     expect(queriesOf(harness.wait(500))).toEqual([]);
@@ -77,7 +84,7 @@ describe('a neighbor that has skipped rumors', () => {
 
   /** Returns a node with 10 messages. Neighbor `a` has the first two, and `b` reports all of them but has gaps. */
   function openWithGaps(): NodeHarness {
-    return new NodeHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
+    return new CourseHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
       .publish(...texts(10))
       .receive(a, report(3, STANDARD_CAPABILITIES))
       .receive(b, report(11, WITH_GAPS));
@@ -116,21 +123,21 @@ describe('Backlog', () => {
     const harness = open().publish(...texts(4));
     expect(harness.node.hasFullBacklog).toBe(false);
     expect(harness.publish('fifth').node.hasFullBacklog).toBe(true);
-    expect(harness.receive(b, vector('Me', 2)).node.hasFullBacklog).toBe(false);
+    expect(harness.receive(b, courseVector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
   test('is full at a quarter of the log bytes', () => {
     const harness = open({ maxLogBytes: 4_000 }).publish('x'.repeat(600), 'x'.repeat(399));
     expect(harness.node.hasFullBacklog).toBe(false);
     expect(harness.publish('x').node.hasFullBacklog).toBe(true);
-    expect(harness.receive(a, vector('Me', 2)).node.hasFullBacklog).toBe(false);
+    expect(harness.receive(a, courseVector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
   test('keeps an own message that the traffic of other origins would push out of the log', () => {
     const harness = open().publish('mine');
     harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
     expect(harness.log[0]).toBe('Me 1 mine');
-    const sent = harness.clear().receive(b, vector('Ann', 51)).takeRumors();
+    const sent = harness.clear().receive(b, courseVector('Ann', 51)).takeRumors();
     expect(sent.filter(({ to }) => to === b)).toMatchObject([
       { rumor: { origin: 'Me', content: { payload: 'mine' } } },
     ]);
@@ -139,7 +146,7 @@ describe('Backlog', () => {
   test('bounds a pinned log, leaves room for the messages of a neighbor, and shrinks the log once it is released', () => {
     const report = (nextId: number) => status([want('Me', nextId)], ALL_ORIGINS, STANDARD_CAPABILITIES);
     const rumors = (origin: string) => texts(50).map((text, at) => rumorOrRoute(origin, at + 1, text));
-    const harness = new NodeHarness({ peers: [a], settings: { extensions: 1, maxLogEntries: 20 } })
+    const harness = new CourseHarness({ peers: [a], settings: { extensions: 1, maxLogEntries: 20 } })
       .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: report(1) })
       .publish('mine');
     expect(harness.receive(a, ...rumors('Far')).log).toHaveLength(40);
@@ -172,7 +179,7 @@ describe('Backlog', () => {
     /** Returns a node with a limit of 20 entries whose log has 60 entries. Its neighbors are Ann at `a` and Bob at `b`. */
     function openFull(): NodeHarness {
       const content = status([want('Me', 1)], ALL_ORIGINS, STANDARD_CAPABILITIES);
-      return new NodeHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
+      return new CourseHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
         .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content })
         .receive(b, { kind: 'introduction', name: 'Bob', wantsName: false, content })
         .publish('mine')
@@ -211,8 +218,8 @@ describe('Backlog', () => {
 
   test('evicts own messages once a neighbor has them', () => {
     const harness = open().publish(...texts(30));
-    harness.receive(a, vector('Me', 31)).publish('last').wait(2_000).clear();
-    expect(rumorsOf(harness.receive(b, vector()))).toEqual([]);
+    harness.receive(a, courseVector('Me', 31)).publish('last').wait(2_000).clear();
+    expect(rumorsOf(harness.receive(b, courseVector()))).toEqual([]);
   });
 
   test('does not stop a node whose neighbors have become unreachable', () => {
@@ -233,8 +240,8 @@ describe('Backlog', () => {
   });
 
   test('does not wait for a course node that is missing discarded messages', () => {
-    const harness = new NodeHarness({ settings: { maxLogEntries: 20 } }).publish(...texts(30));
-    expect(harness.receive(a, vector()).node.listPeers()).toMatchObject([{ reachability: 'reachable' }]);
+    const harness = new CourseHarness({ settings: { maxLogEntries: 20 } }).publish(...texts(30));
+    expect(harness.receive(a, courseVector()).node.listPeers()).toMatchObject([{ reachability: 'reachable' }]);
     expect(harness.node.hasFullBacklog).toBe(false);
   });
 });

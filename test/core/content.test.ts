@@ -8,7 +8,6 @@ import {
   toPublicContent,
 } from '../../src/core/protocol/content.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { type MessageRumor, rumor } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
@@ -29,8 +28,7 @@ function message(payload: string | Uint8Array, topic = '', { id = 1, requestId =
   return rumor(joinOrigin('Ann', '1'.repeat(16)), id, content, undefined, fields);
 }
 
-const member = (): NodeHarness =>
-  new NodeHarness({ mode: clusterMode('red'), peers: [a], settings: { extensions: 1 } });
+const createNode = (): NodeHarness => new NodeHarness({ peers: [a] });
 
 describe('the encoding of content', () => {
   test('every byte value and the topic survive the codec, and generated code reads the same values', () => {
@@ -60,26 +58,26 @@ describe('the encoding of content', () => {
 
 describe('a node that receives content', () => {
   test('drops invalid topics', () => {
-    const node = member().receive(a, message(TEXT, 'a b'), message(TEXT, 'x'.repeat(256)));
+    const node = createNode().receive(a, message(TEXT, 'a b'), message(TEXT, 'x'.repeat(256)));
     expect(dropsOf(node)).toEqual(['malformed', 'malformed']);
     expect(node.node.log.next).toBe(0);
   });
 
   test('reports a conflict if only the topic or the payload type differs', () => {
-    const node = member().receive(a, message(TEXT), message(TEXT), message(TEXT, 'x'), message(SAME_BYTES));
+    const node = createNode().receive(a, message(TEXT), message(TEXT), message(TEXT, 'x'), message(SAME_BYTES));
     expect(dropsOf(node)).toEqual(['collision', 'collision']);
   });
 
   test('treats a repeated request ID as a retry only if the topic and the payload type are equal', () => {
     const contents = [[TEXT], [TEXT, 'x'], [SAME_BYTES, 'x'], [SAME_BYTES, 'x']] as const;
     const rumors = contents.map(([payload, topic], at) => message(payload, topic, { id: at + 1, requestId: 'r' }));
-    const { log } = member().receive(a, ...rumors).node;
+    const { log } = createNode().receive(a, ...rumors).node;
     expect(rumors.map((_, at) => log.at(at).kind)).toEqual(['message', 'message', 'message', 'retry']);
   });
 
   test('hides a retry from readers, with any filter and in both directions', () => {
     const rumors = ['r', 'r', 's'].map((requestId, at) => message(TEXT, 'x', { id: at + 1, requestId }));
-    const { log } = member().receive(a, ...rumors).node;
+    const { log } = createNode().receive(a, ...rumors).node;
     expect([0, 1, 2].map((position) => readEntry(log, position)?.id)).toEqual([1, undefined, 3]);
     const limits = { messages: 2, bytes: Infinity, entries: Infinity };
     for (const filter of [{}, { kind: 'rumor' }, { origin: 'Ann' }, { topic: 'x' }] as const) {

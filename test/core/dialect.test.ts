@@ -3,20 +3,20 @@
 import { describe, expect, test } from 'vitest';
 import { routeRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { rumorOrRoute } from '../support/messages.js';
-import { coinsOf, NodeHarness, peer, rumorsOf, vector } from './node-harness.js';
+import { CourseHarness, coinsOf, courseVector, peer, rumorsOf } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 /** Builds a reference node's Status, which always contains field 2 (`route`), even if it is empty. */
 const reference = (...entries: readonly (string | number)[]) => ({
-  ...vector(...entries),
+  ...courseVector(...entries),
   dialect: 'reference' as const,
 });
 
 describe('the reference dialect', () => {
   test('a peer is identified as the reference implementation if its last Status packet has a route field, even an empty one', () => {
-    const node = new NodeHarness().receive(a, reference());
+    const node = new CourseHarness().receive(a, reference());
     expect(node.node.peers.dialect(a)).toBe('reference');
-    expect(node.receive(a, vector()).node.peers.dialect(a)).toBe('course');
+    expect(node.receive(a, courseVector()).node.peers.dialect(a)).toBe('course');
     expect(node.node.peers.dialect(b)).toBe('course');
   });
 
@@ -24,22 +24,22 @@ describe('the reference dialect', () => {
     ['omits trailing route rumors', ['x', '', ''], 1],
     ['counts a route rumor that precedes a message', ['', 'x'], 2],
   ])('a Status packet sent to the reference implementation %s', (_what, texts, lastText) => {
-    const node = new NodeHarness()
+    const node = new CourseHarness()
       .receive(a, reference())
       .receive(b, ...texts.map((text, at) => rumorOrRoute('Ann', at + 1, text)));
     node.clear().receive(a, rumor('Ann', lastText, 'x'));
-    expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
+    expect(node.takeStatuses().at(-1)?.status.want).toEqual(courseVector('Ann', lastText + 1).want);
   });
 
   test('a peer running the reference implementation is considered in sync if it lacks only the latest route rumors', () => {
-    const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), routeRumor('Ann', 2));
+    const node = new CourseHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), routeRumor('Ann', 2));
     node.clear();
     expect(node.receive(a, reference('Ann', 2)).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toHaveLength(1);
   });
 
   test('a node forwards a message that reuses the ID of a route rumor from the reference implementation', () => {
-    const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } })
+    const node = new CourseHarness({ peers: [a, b], settings: { coin: 0 } })
       .receive(a, reference())
       .receive(a, routeRumor('Ann', 1));
     node.wait(2_000).clear();
@@ -50,7 +50,7 @@ describe('the reference dialect', () => {
 });
 
 describe('route rumors from the reference implementation', () => {
-  const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, reference());
+  const withReferencePeer = () => new CourseHarness({ peers: [a, b] }).receive(a, reference());
 
   test('a route rumor from the reference implementation is acknowledged but neither stored nor forwarded', () => {
     const node = withReferencePeer().receive(a, routeRumor('Ann', 1));
@@ -65,7 +65,7 @@ describe('route rumors from the reference implementation', () => {
   });
 
   test('a message that replaces a stored route rumor is sent to all other peers', () => {
-    const node = new NodeHarness({ peers: [a, b, peer(3)] }).receive(a, routeRumor('Ann', 1)).wait(5_000).clear();
+    const node = new CourseHarness({ peers: [a, b, peer(3)] }).receive(a, routeRumor('Ann', 1)).wait(5_000).clear();
     const sent = node.receive(a, rumor('Ann', 1, 'x')).takeRumors();
     expect(sent.map(({ to }) => to)).toEqual([b, peer(3)]);
     expect(node.log).toEqual(['Ann 1 x']);
@@ -80,14 +80,14 @@ describe('a Status packet with a non-empty route field', () => {
   } as const;
 
   test('a Status packet with a non-empty route field is not treated as a version vector', () => {
-    const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
+    const node = new CourseHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
     node.clear();
     expect(node.receive(a, acknowledgment).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
 
   test("a Status packet that names an origin in its route field acknowledges that origin's route rumor", () => {
-    const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, routeRumor('Ann', 1));
+    const node = new CourseHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, routeRumor('Ann', 1));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
     expect(coinsOf(node.clear().receive(a, acknowledgment))).toEqual(['Ann 1']);
     expect(node.wait(5_000).takeEvents('coin')).toEqual([]);

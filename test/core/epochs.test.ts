@@ -1,10 +1,9 @@
-// Tests the epochs of a cluster: order across restarts, gaps, retried requests, and routes by node name
+// Tests epochs: order across restarts, gaps, retried requests, and routes by node name
 // (section T of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { epochOf, joinOrigin, nodeNameOf } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import {
   type ClusterFields,
   type HistoryRange,
@@ -13,7 +12,6 @@ import {
   type MessageRumor,
   type Rumor,
   rumor,
-  STANDARD_CAPABILITIES,
   status,
   want,
 } from '../../src/core/protocol/packet.js';
@@ -23,19 +21,21 @@ import { decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
 import { entryAt, rumorOrRoute, textOf } from '../support/messages.js';
-import { dropsOf, NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
+import {
+  CourseHarness,
+  DEFAULT_CAPABILITIES,
+  dropsOf,
+  NodeHarness,
+  type NodeHarnessOptions,
+  peer,
+} from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 const epoch = (run: number): string => run.toString(16).padStart(16, '0');
 const ann = (run: number): string => joinOrigin('Ann', epoch(run));
 
-function member(options: NodeHarnessOptions = {}): NodeHarness {
-  return new NodeHarness({
-    mode: clusterMode('red'),
-    peers: [a, b],
-    ...options,
-    settings: { extensions: 1, ...options.settings },
-  });
+function createNode(options: NodeHarnessOptions = {}): NodeHarness {
+  return new NodeHarness({ peers: [a, b], ...options });
 }
 
 /** Returns a message from one of Ann's runs. Its payload is `<run>.<id>`, and later runs have later times. */
@@ -59,27 +59,27 @@ function delivered({ node: { log } }: NodeHarness): string[] {
 function answerPolls(node: NodeHarness, origin: string, nextId: number, seconds: number): void {
   const answer = {
     kind: 'pollReply',
-    status: status([want(origin, nextId)], LISTED_ORIGINS, STANDARD_CAPABILITIES),
+    status: status([want(origin, nextId)], LISTED_ORIGINS, DEFAULT_CAPABILITIES),
   } as const;
   for (let second = 0; second < seconds; second++) node.receive(a, answer).wait(1_000);
 }
 
 describe('the order of epochs', () => {
   test('a node delivers the previous epochs before the first message of a later epoch', () => {
-    const node = member().receive(a, message(3, 1, after(2, 1)), message(3, 2), message(2, 1, after(1, 2)));
+    const node = createNode().receive(a, message(3, 1, after(2, 1)), message(3, 2), message(2, 1, after(1, 2)));
     expect(delivered(node.receive(b, message(1, 1)))).toEqual(['1.1']);
     expect(delivered(node.receive(b, message(1, 2)))).toEqual(['1.1', '1.2', '2.1', '3.1', '3.2']);
   });
 
   test('a node reports a gap if no neighbor has the previous epoch, and still delivers messages beyond its last ID', () => {
-    const node = member().receive(a, message(1, 1), message(2, 1, after(1, 3)));
+    const node = createNode().receive(a, message(1, 1), message(2, 1, after(1, 3)));
     answerPolls(node, ann(1), 1, 6);
     node.receive(b, message(1, 2), message(1, 3), message(1, 4), message(1, 4));
     expect(delivered(node)).toEqual(['1.1', 'gap 2-3', '2.1', '1.4']);
   });
 
   test('a node keeps waiting while it is partitioned or a neighbor offers the previous epoch', () => {
-    const node = member().receive(a, message(2, 1, after(1, 1)));
+    const node = createNode().receive(a, message(2, 1, after(1, 1)));
     answerPolls(node.wait(600_000), ann(1), 2, 900);
     expect(delivered(node)).toEqual([]);
     answerPolls(node, ann(1), 1, 10);
@@ -87,30 +87,30 @@ describe('the order of epochs', () => {
   });
 
   test('a neighbor that has discarded the whole previous epoch does not report that it is ahead', () => {
-    const node = member({ settings: { maxLogEntries: 1 } }).receive(a, message(1, 1), message(2, 1, after(1, 1)));
+    const node = createNode({ settings: { maxLogEntries: 1 } }).receive(a, message(1, 1), message(2, 1, after(1, 1)));
     const wants = [want(ann(1), 1), want(ann(2), 1)];
-    node.clear().receive(b, { kind: 'poll', status: status(wants, LISTED_ORIGINS, STANDARD_CAPABILITIES) });
+    node.clear().receive(b, { kind: 'poll', status: status(wants, LISTED_ORIGINS, DEFAULT_CAPABILITIES) });
     expect(node.takeStatuses()[0]?.status.want).toEqual([want(ann(1), 1), want(ann(2), 2)]);
   });
 
   test('a node waits for a previous epoch whatever its age', () => {
-    const node = member().receive(a, message(2, 1, after(1, 2, 1)));
+    const node = createNode().receive(a, message(2, 1, after(1, 2, 1)));
     expect(delivered(node.receive(b, message(1, 1), message(1, 2)))).toEqual(['1.1', '1.2', '2.1']);
   });
 
   test('a node waits for a partly received previous epoch that expires during the catch-up', () => {
-    const node = member().receive(a, message(1, 1), message(2, 1, after(1, 2, 1)));
+    const node = createNode().receive(a, message(1, 1), message(2, 1, after(1, 2, 1)));
     expect(delivered(node.receive(b, message(1, 2)))).toEqual(['1.1', '1.2', '2.1']);
   });
 
   test('a skipped previous epoch ages from its last message instead of from the gap', () => {
-    const node = member().receive(a, message(2, 1, after(1, 2, 1)));
+    const node = createNode().receive(a, message(2, 1, after(1, 2, 1)));
     answerPolls(node, ann(1), 1, 6);
     expect(node.wait(60_000).node.vector()).toEqual([want(ann(2), 2)]);
   });
 
   test('forged epochs that name each other are discarded', () => {
-    const node = member().receive(a, message(1, 1, after(2, 1)), message(2, 1, after(1, 1)));
+    const node = createNode().receive(a, message(1, 1, after(2, 1)), message(2, 1, after(1, 1)));
     expect(delivered(node.wait(2_000).receive(a, message(1, 1)))).toEqual(['1.1']);
   });
 
@@ -121,17 +121,17 @@ describe('the order of epochs', () => {
     ['a previous epoch without messages', message(2, 1, after(1, 0))],
     ['a long request ID', message(1, 1, { requestId: 'r'.repeat(LIMITS.requestIdLength + 1) })],
   ])('a node drops and counts a rumor with %s', (_, invalid) => {
-    expect(dropsOf(member().receive(a, invalid))).toEqual(['bad-epoch']);
+    expect(dropsOf(createNode().receive(a, invalid))).toEqual(['bad-epoch']);
   });
 
   test('a node in the course mode enforces the length limit of request IDs', () => {
     const { cluster } = message(1, 1, { requestId: 'r'.repeat(LIMITS.requestIdLength + 1) });
-    const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x', undefined, cluster));
+    const node = new CourseHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x', undefined, cluster));
     expect(dropsOf(node)).toEqual(['bad-epoch']);
   });
 
   test('request IDs count toward the size limit of the log', () => {
-    const node = member({ settings: { maxLogBytes: 250 } });
+    const node = createNode({ settings: { maxLogBytes: 250 } });
     for (let id = 1; id <= 5; id++) node.receive(a, message(1, id, { requestId: String(id).repeat(100) }));
     expect(delivered(node)).toEqual(['1.4', '1.5']);
   });
@@ -145,62 +145,60 @@ describe('the order of epochs', () => {
 
 describe('forged packets from an unvalidated address', () => {
   const outsider = peer(9);
-  const guarded = () => member({ settings: { amplificationLimit: 3 } });
   const start = (firstId: number, fields: Partial<HistoryRange> = {}) =>
     historyPacket(
       'start',
       [{ origin: ann(1), firstId, nextId: 20, publishedAt: VIRTUAL_EPOCH_MS, ...fields }],
-      STANDARD_CAPABILITIES,
+      DEFAULT_CAPABILITIES,
     );
 
   test('a forged successor does not mute a running epoch', () => {
-    const node = guarded().receive(a, message(1, 1));
+    const node = createNode().receive(a, message(1, 1));
     answerPolls(node.receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId))), ann(1), 2, 10);
     expect(delivered(node.receive(a, message(1, 2)))).toEqual(['1.1', '1.2']);
     expect(dropsOf(node)).toEqual(['unsolicited']);
   });
 
   test('a node does not forward a message that falsely claims that the node has restarted', () => {
-    const node = member({ name: 'Ann', epoch: epoch(1) }).publish('own');
+    const node = createNode({ name: 'Ann', epoch: epoch(1) }).publish('own');
     node.clear().receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId)));
     expect([delivered(node), dropsOf(node)]).toEqual([['own'], ['bad-epoch']]);
   });
 
   test('a node neither accepts nor relays a forged successor that describes an unknown epoch as expired', () => {
-    const node = guarded().receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId, 1)));
+    const node = createNode().receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId, 1)));
     answerPolls(node, ann(1), 1, 10);
     expect(delivered(node.receive(a, message(1, 1)))).toEqual(['1.1']);
   });
 
   test('the first message from a validated peer replaces a forged one', () => {
-    const node = guarded().receive(outsider, message(2, 1, after(1, 99), 'forged'));
+    const node = createNode().receive(outsider, message(2, 1, after(1, 99), 'forged'));
     answerPolls(node.receive(a, message(2, 1, after(1, 2))), ann(1), 1, 6);
     expect(delivered(node)).toEqual(['gap 1-2', '2.1']);
   });
 
   test('a forged low history start does not keep a node from catching up', () => {
-    const node = guarded().receive(a, start(10)).receive(outsider, start(2));
+    const node = createNode().receive(a, start(10)).receive(outsider, start(2));
     for (let second = 0; second < 12; second++) node.receive(a, start(10)).receive(outsider, start(2)).wait(1_000);
     expect(delivered(node)).toEqual(['gap 1-9']);
   });
 
   test('a forged old rumor does not make a node decline the history of an active origin', () => {
-    const node = guarded().receive(outsider, message(1, 1_000, { publishedAt: 1 }));
+    const node = createNode().receive(outsider, message(1, 1_000, { publishedAt: 1 }));
     for (let second = 0; second < 12; second++) node.receive(a, start(10)).wait(1_000);
     expect(delivered(node)).toEqual(['gap 1-9']);
   });
 
   test('a node drops and counts a history start with a malformed epoch in its origin', () => {
-    expect(dropsOf(guarded().receive(a, start(10, { origin: joinOrigin('Ann', 'abc') })))).toEqual(['bad-epoch']);
+    expect(dropsOf(createNode().receive(a, start(10, { origin: joinOrigin('Ann', 'abc') })))).toEqual(['bad-epoch']);
   });
 });
 
-describe('a restarted member', () => {
-  const start = (disk: TestLogDisk, run: number) =>
-    new StorageHarness(disk, { seed: run, mode: clusterMode('red'), epoch: epoch(run) });
+describe('a restarted node', () => {
+  const start = (disk: TestLogDisk, run: number) => new StorageHarness(disk, { seed: run, epoch: epoch(run) });
 
   test('publishes from ID 1 without waiting for its peers', () => {
-    const { node } = member({ settings: { idRecoveryTimeout: 200 } });
+    const { node } = createNode({ settings: { idRecoveryTimeout: 200 } });
     expect(node.isSettled).toBe(true);
     const { origin, id } = entryAt(node.log, node.publish('x'));
     expect([nodeNameOf(origin), epochOf(origin).length, id]).toEqual(['Me', 16, 1]);
@@ -235,20 +233,23 @@ describe('a restarted member', () => {
 test('a retried request is delivered once, but a different payload, batch index or node name is not a retry', () => {
   const request = { requestId: 'r' };
   const fromBob = { ...message(1, 1, request, 'pay'), origin: joinOrigin('Bob', epoch(1)) };
-  const node = member().receive(a, message(1, 1, request, 'pay'), message(2, 1, request, 'pay'));
+  const node = createNode().receive(a, message(1, 1, request, 'pay'), message(2, 1, request, 'pay'));
   expect([delivered(node), node.node.nextId(ann(2))]).toEqual([['pay'], 2]);
   node.receive(a, message(2, 2, { ...request, requestIndex: 1 }, 'pay'), message(3, 1, request, 'other'), fromBob);
   expect(delivered(node)).toEqual(['pay', 'pay', 'other', 'pay']);
 });
 
 test('the route to a node follows its latest epoch', () => {
-  const node = member().receive(a, message(1, 1), message(1, 2)).receive(b, message(2, 1)).receive(a, message(1, 3));
+  const node = createNode()
+    .receive(a, message(1, 1), message(1, 2))
+    .receive(b, message(2, 1))
+    .receive(a, message(1, 3));
   expect(node.node.routes.list()).toEqual([{ destination: 'Ann', nextHop: b, id: 1 }]);
 });
 
 test('the route to a node moves to an epoch that keeps publishing with an earlier clock, but not to a backlog', () => {
   for (const isLive of [true, false]) {
-    const node = member().receive(a, message(1, 1));
+    const node = createNode().receive(a, message(1, 1));
     for (let id = 1; id <= 5; id++)
       node
         .wait(2_000)
@@ -279,17 +280,17 @@ describe('a node that is waiting for offered messages', () => {
     historyPacket(
       kind,
       [{ origin: ann(run), firstId, nextId: 9, publishedAt: VIRTUAL_EPOCH_MS - 100 + run }],
-      STANDARD_CAPABILITIES,
+      DEFAULT_CAPABILITIES,
     );
 
   test('does not skip a previous epoch', { tags: ['slow'] }, () => {
-    const node = member().receive(a, message(2, 1, after(1, 3)));
+    const node = createNode().receive(a, message(2, 1, after(1, 3)));
     receiveFromBob(node, () => answerPolls(node, ann(1), 4, 1));
     expect(gapsOf(node)).toEqual([]);
   });
 
   test('does not skip to the history start of another neighbor', { tags: ['slow'] }, () => {
-    const node = member();
+    const node = createNode();
     receiveFromBob(node, () =>
       node
         .receive(a, history('start', 1, 5))
@@ -304,13 +305,13 @@ describe('a node that is waiting for offered messages', () => {
     ['keeps requesting a message if the held copy is from an unvalidated address', peer(9), 1, true],
     ['keeps requesting the rumors that precede a held message', b, 2, true],
   ])('%s', (_, sender, id, isRequested) => {
-    const node = member({ settings: { amplificationLimit: 3 } });
+    const node = createNode();
     node.receive(a, history('offer', 2, 5)).receive(b, history('offer', 2, 1));
     node.receive(sender, message(2, id, after(1, 1))).clear();
     for (let second = 0; second < 20; second++)
       node
         .receive(a, history('start', 2, 5))
-        .receive(b, status([], LISTED_ORIGINS, STANDARD_CAPABILITIES))
+        .receive(b, status([], LISTED_ORIGINS, DEFAULT_CAPABILITIES))
         .wait(1_000);
     expect(node.takePackets('history').some(({ to }) => to === b)).toBe(isRequested);
     expect(delivered(node)).toEqual([]);
@@ -320,9 +321,9 @@ describe('a node that is waiting for offered messages', () => {
     const page = status(
       [want(ann(1), 9), want(ann(2), 9)],
       { kind: 'range', after: '', upTo: undefined },
-      STANDARD_CAPABILITIES,
+      DEFAULT_CAPABILITIES,
     );
-    const node = member({ settings: { joinHistory: 2 } }).receive(a, page);
+    const node = createNode({ settings: { joinHistory: 2 } }).receive(a, page);
     receiveFromBob(node, () => node.receive(a, history('start', 1, 1), history('start', 2, 1)).wait(1_000));
     expect(gapsOf(node)).toHaveLength(1);
     for (let second = 0; second < 15; second++)

@@ -1,4 +1,5 @@
-// Tests capability negotiation and partial version vectors (section X of docs/reference/protocol.md).
+// Tests capability negotiation and partial version vectors (section X of docs/reference/protocol.md). Most tests run
+// the course mode, because only its peers can lack extensions, and the tree strategy acknowledges with tree entries.
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -11,24 +12,37 @@ import {
   status,
   want,
 } from '../../src/core/protocol/packet.js';
-import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
+import {
+  CourseHarness,
+  courseVector,
+  DEFAULT_CAPABILITIES,
+  formatRumor,
+  MODES,
+  NodeHarness,
+  peer,
+} from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 /** Builds a Status from a peer that supports bundles. */
 const extendedStatus = (scope: StatusScope | undefined, ...entries: readonly (string | number)[]) =>
-  status(vector(...entries).want, scope, Capability.bundles);
+  status(courseVector(...entries).want, scope, Capability.bundles);
 
 /** Returns a node with extensions enabled that has received Ann's rumors 1 to 3 and Bob's rumor 1 from `b`. */
 function nodeWithRumors(settings = {}): NodeHarness {
-  const node = new NodeHarness({ peers: [b], settings: { coin: 0, extensions: 1, ackDelay: 0, ...settings } });
+  const node = new CourseHarness({ peers: [b], settings: { coin: 0, extensions: 1, ackDelay: 0, ...settings } });
   node.receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Ann', 3, 'z'), rumor('Bob', 1, 'w'));
   return node.clear();
 }
 
 describe('capabilities', () => {
+  test('a default node announces the standard capabilities and the tree strategy', () => {
+    const [sent] = new NodeHarness({ peers: [a], settings: { antiEntropy: 1_000 } }).wait(1_500).takeStatuses();
+    expect(sent?.status.capabilities).toBe(DEFAULT_CAPABILITIES);
+  });
+
   test("a Status packet announces the node's capabilities unless extensions are disabled", () => {
     const announced = (extensions: number) =>
-      new NodeHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;
+      new CourseHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;
     expect(announced(1)?.capabilities).toBe(
       Capability.bundles | Capability.routes | Capability.history | Capability.fragments,
     );
@@ -38,7 +52,7 @@ describe('capabilities', () => {
   test("a node takes a peer's capabilities from its last Status packet and ignores them if extensions are disabled", () => {
     const node = nodeWithRumors().receive(a, extendedStatus(undefined));
     expect(node.node.peers.hasCapability(a, Capability.bundles)).toBe(true);
-    expect(node.receive(a, vector()).node.peers.hasCapability(a, Capability.bundles)).toBe(false);
+    expect(node.receive(a, courseVector()).node.peers.hasCapability(a, Capability.bundles)).toBe(false);
     expect(
       nodeWithRumors({ extensions: 0 })
         .receive(a, extendedStatus(undefined))
@@ -47,24 +61,32 @@ describe('capabilities', () => {
   });
 });
 
-describe('Status packets with a partial version vector', () => {
-  const rumorsSentFor = (scope: StatusScope, ...entries: readonly (string | number)[]) =>
-    nodeWithRumors()
-      .receive(a, extendedStatus(scope, ...entries))
-      .takeRumors()
-      .map((one) => formatRumor(one.rumor));
+describe.each(MODES)(
+  'Status packets with a partial version vector in the $name mode',
+  ({ Harness, originOf, rumorFrom, vector }) => {
+    function rumorsSentFor(scope: StatusScope, ...entries: readonly (string | number)[]): readonly string[] {
+      const node = new Harness({ peers: [b], settings: { coin: 0, extensions: true } });
+      node
+        .receive(b, ...[1, 2, 3].map((id) => rumorFrom('Ann', id, 'x')), rumorFrom('Bob', 1, 'w'))
+        .wait(1_000)
+        .meet(a)
+        .clear();
+      node.receive(a, status(vector(...entries).want, scope, DEFAULT_CAPABILITIES));
+      return node.takeRumors().map((one) => formatRumor(one.rumor));
+    }
 
-  test('a Status packet that covers only the origins it lists does not cause rumors from other origins to be sent', () => {
-    expect(rumorsSentFor(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
-    expect(rumorsSentFor(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
-  });
+    test('a Status packet that covers only the origins it lists does not cause rumors from other origins to be sent', () => {
+      expect(rumorsSentFor(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
+      expect(rumorsSentFor(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
+    });
 
-  test('a Status packet that covers a range of origin names causes only rumors from that range to be sent', () => {
-    expect(rumorsSentFor({ kind: 'range', after: 'Ann', upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
-    expect(rumorsSentFor({ kind: 'range', after: '', upTo: 'Ann' })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
-    expect(rumorsSentFor({ kind: 'range', after: 'Bob', upTo: undefined })).toEqual([]);
-  });
-});
+    test('a Status packet that covers a range of origin names causes only rumors from that range to be sent', () => {
+      expect(rumorsSentFor({ kind: 'range', after: originOf('Ann'), upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
+      expect(rumorsSentFor({ kind: 'range', after: '', upTo: originOf('Ann') })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
+      expect(rumorsSentFor({ kind: 'range', after: originOf('Bob'), upTo: undefined })).toEqual([]);
+    });
+  },
+);
 
 describe('peers that accept several packets bundled in one datagram', () => {
   test('an acknowledgment contains the full version vector if the vector is small', () => {
@@ -74,7 +96,7 @@ describe('peers that accept several packets bundled in one datagram', () => {
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
     expect(answer).toMatchObject({
       to: a,
-      status: { scope: { kind: 'all' }, want: vector('Ann', 4, 'Bob', 2, 'Zoe', 2).want },
+      status: { scope: { kind: 'all' }, want: courseVector('Ann', 4, 'Bob', 2, 'Zoe', 2).want },
     });
   });
 
@@ -110,7 +132,7 @@ describe('peers that accept several packets bundled in one datagram', () => {
       .wait(1)
       .receive(a, rumor('Zoe', 3, 'w'));
     expect(node.takeStatuses()).toEqual([]);
-    expect(answersIn(1)).toMatchObject([{ status: { want: vector('Zoe', 4).want } }]);
+    expect(answersIn(1)).toMatchObject([{ status: { want: courseVector('Zoe', 4).want } }]);
   });
 
   test('a node uses a larger send window for a peer that supports packet bundling', () => {
@@ -125,7 +147,10 @@ describe('peers that accept several packets bundled in one datagram', () => {
     const [answer] = nodeWithRumors()
       .receive(a, rumor('Zoe', 1, 'v'))
       .takeStatuses();
-    expect(answer?.status).toMatchObject({ scope: { kind: 'all' }, want: vector('Ann', 4, 'Bob', 2, 'Zoe', 2).want });
+    expect(answer?.status).toMatchObject({
+      scope: { kind: 'all' },
+      want: courseVector('Ann', 4, 'Bob', 2, 'Zoe', 2).want,
+    });
   });
 });
 
@@ -134,7 +159,7 @@ describe('oversized version vectors', () => {
 
   /** Returns a node that has 200 origins and limits each Status to 1,000 bytes. */
   function nodeWithLargeVector(): NodeHarness {
-    const node = new NodeHarness({
+    const node = new CourseHarness({
       settings: { coin: 0, extensions: 1, antiEntropy: 1_000, maxStatusBytes: 1_000, maxStatusPartBytes: 1_000 },
     });
     node.receive(a, extendedStatus(undefined));

@@ -4,17 +4,28 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
-import { Capability, type HistoryRange, historyPacket, type Packet, rumor } from '../../src/core/protocol/packet.js';
+import { type HistoryRange, historyPacket, type Packet, rumor } from '../../src/core/protocol/packet.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
 import { entryAt } from '../support/messages.js';
 import { FakeDurableLog } from './fake-durable-log.js';
-import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
+import {
+  COURSE,
+  CourseHarness,
+  courseVector,
+  DEFAULT,
+  DEFAULT_CAPABILITIES,
+  dropsOf,
+  MODES,
+  NodeHarness,
+  type NodeHarnessOptions,
+  peer,
+  type TestMode,
+} from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
-const CAPABILITIES = Capability.bundles | Capability.routes | Capability.history;
 const LATENCY_MS = 10;
 
 /** Nodes that exchange encoded packets with a fixed latency. */
@@ -22,12 +33,21 @@ class Network {
   readonly nodes = new Map<Peer, NodeHarness>();
   readonly down = new Set<Peer>();
 
-  constructor(private readonly defaults: NodeHarnessOptions = {}) {}
+  constructor(
+    private readonly mode: TestMode,
+    private readonly defaults: NodeHarnessOptions = {},
+  ) {}
 
   start(address: Peer, options: NodeHarnessOptions): NodeHarness {
     const base = { extensions: 1, antiEntropy: 1_000, amplificationLimit: 3, idRecoveryTimeout: 200 };
     const settings = { ...base, ...this.defaults.settings, ...options.settings };
-    const node = new NodeHarness({ seed: address.port, ...this.defaults, ...options, settings });
+    const node = new this.mode.Harness({
+      seed: address.port,
+      arePeersUnknown: true,
+      ...this.defaults,
+      ...options,
+      settings,
+    });
     this.nodes.set(address, node);
     return node;
   }
@@ -58,24 +78,27 @@ function publish(node: NodeHarness, count: number): NodeHarness {
   return node;
 }
 
-function range(firstId: number, nextId: number): HistoryRange[] {
-  return [{ origin: 'Ann', firstId, nextId, publishedAt: undefined }];
+/** Returns a range of Ann's rumors. Only the default mode has publication times. */
+function rangeIn(mode: TestMode, firstId: number, nextId: number): HistoryRange[] {
+  return [
+    { origin: mode.originOf('Ann'), firstId, nextId, publishedAt: mode === COURSE ? undefined : VIRTUAL_EPOCH_MS },
+  ];
 }
 
 /** Makes `from` repeat a history start until the node has stopped waiting for its other neighbors. */
 function claimStart(node: NodeHarness, from: Peer, ranges: HistoryRange[]): NodeHarness {
   for (let second = 0; second < 7; second++)
-    node.receive(from, historyPacket('start', ranges, CAPABILITIES)).wait(1_000);
+    node.receive(from, historyPacket('start', ranges, DEFAULT_CAPABILITIES)).wait(1_000);
   return node;
 }
 
-describe.each<[string, NodeHarnessOptions]>([
-  ['mongering', {}],
-  ['trees', { strategy: BUILT_IN_STRATEGIES.tree }],
-  ['a cluster', { mode: clusterMode('test'), strategy: BUILT_IN_STRATEGIES.tree }],
-])('history with %s', (_name, defaults) => {
+describe.each<[string, TestMode, NodeHarnessOptions]>([
+  ['the default mode', DEFAULT, {}],
+  ['the course mode', COURSE, {}],
+  ['the course mode with trees', COURSE, { strategy: BUILT_IN_STRATEGIES.tree }],
+])('history in %s', (_name, mode, defaults) => {
   test('a joiner skips to the history start of its only neighbor and receives new messages', () => {
-    const network = new Network(defaults);
+    const network = new Network(mode, defaults);
     const ann = publish(network.start(a, { name: 'Ann', settings: { maxLogEntries: 3 } }), 10);
     const joiner = network.start(b, { peers: [a] });
     network.run(2_000);
@@ -91,7 +114,7 @@ describe.each<[string, NodeHarnessOptions]>([
     'a joiner waits for a briefly unreachable neighbor that retains %i messages',
     { tags: ['slow'] },
     (maxLogEntries, expected) => {
-      const network = new Network(defaults);
+      const network = new Network(mode, defaults);
       const ann = network.start(a, { name: 'Ann', peers: [c], settings: { maxLogEntries: 3, idRecoveryTimeout: 0 } });
       network.start(c, { name: 'Cid', peers: [a], settings: { maxLogEntries } });
       for (let index = 0; index < 10; index++) network.run(100, publishOnce(ann));
@@ -108,7 +131,7 @@ describe.each<[string, NodeHarnessOptions]>([
   test('a joiner catches up with a moving history start although another neighbor never answers', {
     tags: ['slow'],
   }, () => {
-    const network = new Network(defaults);
+    const network = new Network(mode, defaults);
     const ann = publish(network.start(a, { name: 'Ann', settings: { maxLogEntries: 20 } }), 2_000);
     const joiner = network.start(b, { peers: [a, c] });
     network.run(7_000, () => publish(ann, 1));
@@ -122,7 +145,7 @@ describe.each<[string, NodeHarnessOptions]>([
     [0, ['1-10 declined', 11]],
     [2, ['1-8 declined', 9, 10, 11]],
   ])('a joiner with joinHistory=%i declines older history and receives a new message', (joinHistory, expected) => {
-    const network = new Network(defaults);
+    const network = new Network(mode, defaults);
     const ann = publish(network.start(a, { name: 'Ann' }), 10);
     network.run(1_000);
     const joiner = network.start(b, { peers: [a], settings: { joinHistory } });
@@ -134,7 +157,7 @@ describe.each<[string, NodeHarnessOptions]>([
   });
 
   test('nodes that all start without history lose no message', () => {
-    const network = new Network(defaults);
+    const network = new Network(mode, defaults);
     const ann = network.start(a, { name: 'Ann', peers: [b], settings: { joinHistory: 0 } });
     const bob = network.start(b, { peers: [a, c], settings: { joinHistory: 0 } });
     network.run(300);
@@ -152,34 +175,26 @@ function publishOnce(node: NodeHarness): () => void {
   };
 }
 
-describe('history', () => {
-  const extended = (options: NodeHarnessOptions = {}) =>
-    new NodeHarness({ peers: [a], ...options, settings: { extensions: 1, ...options.settings } });
-
-  test('a node sends no history start to a course node', () => {
-    const node = publish(extended({ peers: [], settings: { maxLogEntries: 1 } }), 3);
-    expect(node.clear().receive(a, vector()).takeSent()).toEqual([]);
-  });
-
-  test('a node believes a discovered peer only in a cluster', () => {
-    expect(idsOf(claimStart(extended(), b, range(5, 6)))).toEqual([]);
-    expect(idsOf(claimStart(extended({ peers: [] }), b, range(5, 6)))).toEqual([]);
-    expect(idsOf(claimStart(extended({ mode: clusterMode('test') }), b, range(5, 6)))).toEqual(['1-4 unavailable']);
-  });
-
-  /** Lets time pass while `a` has discarded the first messages, and `b` offers `offered` without sending it. */
-  function runOffers(node: NodeHarness, seconds: number, offered?: HistoryRange[]): NodeHarness {
-    for (let second = 0; second < seconds; second++) {
-      node.receive(a, historyPacket('start', range(5, 9), CAPABILITIES));
-      if (offered !== undefined) node.receive(b, historyPacket('offer', offered, CAPABILITIES));
-      node.wait(1_000);
-    }
-    return node;
+/** Lets time pass while `a` has discarded the first messages, and `b` offers `offered` without sending it. */
+function runOffersIn(mode: TestMode, node: NodeHarness, seconds: number, offered?: HistoryRange[]): NodeHarness {
+  for (let second = 0; second < seconds; second++) {
+    node.receive(a, historyPacket('start', rangeIn(mode, 5, 9), DEFAULT_CAPABILITIES));
+    if (offered !== undefined) node.receive(b, historyPacket('offer', offered, DEFAULT_CAPABILITIES));
+    node.wait(1_000);
   }
+  return node;
+}
+
+describe.each(MODES)('history offers in the $name mode', (mode) => {
+  const { Harness, originOf, rumorFrom, vector } = mode;
+  const range = rangeIn.bind(undefined, mode);
+  const runOffers = runOffersIn.bind(undefined, mode);
+  const extended = (options: NodeHarnessOptions = {}) =>
+    new Harness({ peers: [a], ...options, settings: { extensions: 1, ...options.settings } });
 
   test('a node skips nothing until a trusted neighbor withdraws its offer, and delivers other origins', () => {
     const node = runOffers(extended({ peers: [a, b] }), 600, range(1, 9));
-    expect(idsOf(node.receive(a, rumor('Cid', 1, 'x')))).toEqual([1]);
+    expect(idsOf(node.receive(a, rumorFrom('Cid', 1, 'x')))).toEqual([1]);
     expect(idsOf(runOffers(node, 7, range(9, 9)))).toEqual([1, '1-4 unavailable']);
   });
 
@@ -194,11 +209,11 @@ describe('history', () => {
     [3, ['1-2 unavailable']],
   ])('an offer from ID %i stands while thousands of other origins are on offer', (firstId, expected) => {
     const node = extended({ peers: [a, b] });
-    node.receive(a, historyPacket('offer', range(5, 9), CAPABILITIES));
-    node.receive(b, historyPacket('offer', range(firstId, 9), CAPABILITIES));
+    node.receive(a, historyPacket('offer', range(5, 9), DEFAULT_CAPABILITIES));
+    node.receive(b, historyPacket('offer', range(firstId, 9), DEFAULT_CAPABILITIES));
     for (let index = 0; index < 5 * LIMITS.historyWaits; index++) {
-      const other = { origin: `other${index}`, firstId: 1, nextId: 2, publishedAt: undefined };
-      node.receive(a, historyPacket('offer', [other], CAPABILITIES));
+      const other = range(1, 2).map((each) => ({ ...each, origin: originOf(`other${index}`) }));
+      node.receive(a, historyPacket('offer', other, DEFAULT_CAPABILITIES));
     }
     expect(idsOf(runOffers(node, 25))).toEqual(expected);
   });
@@ -209,24 +224,61 @@ describe('history', () => {
     expect(sent.filter(({ to }) => to === b)).toHaveLength(4);
   });
 
+  test('a node neither delivers nor serves skipped IDs, even after a restart', () => {
+    const storage = new FakeDurableLog();
+    const node = extended({ storage }).receive(a, rumorFrom('Ann', 1, 'x'));
+    claimStart(node, a, range(5, 6)).receive(a, rumorFrom('Ann', 3, 'late'), rumorFrom('Ann', 5, 'y'));
+    const restarted = extended({ storage: storage.restart() }).receive(a, rumorFrom('Ann', 2, 'late'));
+    expect(idsOf(restarted)).toEqual([1, '2-4 unavailable', 5]);
+    restarted.clear().receive(a, { ...vector('Ann', 2), capabilities: DEFAULT_CAPABILITIES });
+    expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
+  });
+
+  test('a node drops malformed history starts', () => {
+    const malformed = [
+      range(0, 5),
+      range(6, 5),
+      range(5, 6).map((each) => ({ ...each, origin: '' })),
+      Array.from({ length: 33 }, () => range(5, 6)).flat(),
+    ];
+    const node = extended().receive(
+      a,
+      ...malformed.map((ranges) => historyPacket('offer', ranges, DEFAULT_CAPABILITIES)),
+    );
+    expect(dropsOf(node)).toEqual(malformed.map(() => 'bad-status'));
+  });
+});
+
+test('a node believes a discovered peer once its address is validated', () => {
+  const node = new NodeHarness({ peers: [a] });
+  expect(idsOf(claimStart(node, b, rangeIn(DEFAULT, 5, 6)))).toEqual([]);
+  expect(idsOf(claimStart(node.meet(b), b, rangeIn(DEFAULT, 5, 6)))).toEqual(['1-4 unavailable']);
+});
+
+describe('history in the course mode only', () => {
+  const range = rangeIn.bind(undefined, COURSE);
+  const runOffers = runOffersIn.bind(undefined, COURSE);
+  const extended = (options: NodeHarnessOptions = {}) =>
+    new CourseHarness({ peers: [a], ...options, settings: { extensions: 1, ...options.settings } });
+
+  test('a node sends no history start to a course node', () => {
+    const node = publish(extended({ peers: [], settings: { maxLogEntries: 1 } }), 3);
+    expect(node.clear().receive(a, courseVector()).takeSent()).toEqual([]);
+  });
+
+  test('a node does not believe a discovered peer', () => {
+    expect(idsOf(claimStart(extended(), b, range(5, 6)))).toEqual([]);
+    expect(idsOf(claimStart(extended({ peers: [] }), b, range(5, 6)))).toEqual([]);
+  });
+
   test('an untrusted peer that offers the missing ID delays the gap, but not forever', () => {
-    const node = extended().receive(b, vector());
+    const node = extended().receive(b, courseVector());
     expect(idsOf(runOffers(node, 59, range(1, 9)))).toEqual([]);
     expect(idsOf(runOffers(node, 3, range(1, 9)))).toEqual(['1-4 unavailable']);
   });
 
-  test('a node neither delivers nor serves skipped IDs, even after a restart', () => {
-    const storage = new FakeDurableLog();
-    const node = extended({ storage }).receive(a, rumor('Ann', 1, 'x'));
-    claimStart(node, a, range(5, 6)).receive(a, rumor('Ann', 3, 'late'), rumor('Ann', 5, 'y'));
-    const restarted = extended({ storage: storage.restart() }).receive(a, rumor('Ann', 2, 'late'));
-    expect(idsOf(restarted)).toEqual([1, '2-4 unavailable', 5]);
-    restarted.clear().receive(a, { ...vector('Ann', 2), capabilities: CAPABILITIES });
-    expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
-  });
-
   test('a node that keeps publishing under reused IDs skips its discarded rumors and republishes', () => {
-    const network = new Network();
+    const network = new Network(COURSE);
     const bob = network.start(b, { settings: { maxLogEntries: 30 } });
     for (let id = 1; id <= 100; id++) bob.receive(c, rumor('Ann', id, 'old'));
     // The peer `c` never answers, so the wait takes the whole `historyTimeout`.
@@ -240,9 +292,9 @@ describe('history', () => {
   });
 
   test('a node that has lost its log assigns no ID while a configured peer offers its earlier rumors', () => {
-    const ann = new Network().start(a, { name: 'Ann', peers: [b] });
+    const ann = new Network(COURSE).start(a, { name: 'Ann', peers: [b] });
     for (let second = 0; second < 20; second++)
-      ann.receive(b, historyPacket('offer', range(1, 10), CAPABILITIES)).wait(1_000);
+      ann.receive(b, historyPacket('offer', range(1, 10), DEFAULT_CAPABILITIES)).wait(1_000);
     expect(ann.node.isSettled).toBe(false);
     expect(ann.wait(5_000).node.isSettled).toBe(true);
   });
@@ -251,7 +303,7 @@ describe('history', () => {
     ['waits for its earlier IDs', 0],
     ['republishes a message whose ID was in use', 1_000],
   ])('a node that has lost its log %s', (_name, outage) => {
-    const network = new Network();
+    const network = new Network(COURSE);
     const bob = network.start(b, { settings: { maxLogEntries: 3 } });
     for (let id = 1; id <= 10; id++) bob.receive(c, rumor('Ann', id, 'old'));
     const ann = network.start(a, { name: 'Ann', peers: [b], settings: { antiEntropy: 100 } });
@@ -264,28 +316,17 @@ describe('history', () => {
     network.run(2_000);
     expect(bob.log).toEqual(['Ann 9 old', 'Ann 10 old', 'Ann 11 new']);
   });
-
-  test('a node drops malformed history starts', () => {
-    const malformed = [
-      range(0, 5),
-      range(6, 5),
-      range(5, 6).map((each) => ({ ...each, origin: '' })),
-      Array.from({ length: 33 }, () => range(5, 6)).flat(),
-    ];
-    const node = extended().receive(a, ...malformed.map((ranges) => historyPacket('offer', ranges, CAPABILITIES)));
-    expect(dropsOf(node)).toEqual(malformed.map(() => 'bad-status'));
-  });
 });
 
 test('a joiner receives everything that a neighbor retains on disk', { tags: ['slow'] }, () => {
-  const network = new Network();
-  const settings = { extensions: true, antiEntropy: 1_000, maxLogEntries: 8 };
+  const network = new Network(DEFAULT);
+  const settings = { antiEntropy: 1_000, maxLogEntries: 8 };
   const ann = new StorageHarness(new TestLogDisk(), { seed: 1, settings });
   for (let count = 0; count < 200; count++) {
     ann.node.publish(`message ${count} `.repeat(40));
     ann.runTimers();
   }
-  const first = ann.firstRetainedId('Ann');
+  const first = ann.firstRetainedId(ann.node.node.origin);
   network.nodes.set(a, ann.node);
   const joiner = network.start(b, { peers: [a] });
   network.run(10_000, () => ann.runTimers());

@@ -3,7 +3,6 @@
 // Each test compares the CPU time of a large hub with that of a small hub, so the speed of the machine does not matter.
 
 import { expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { NodeHarness, peer, peers, SELF, vector } from './node-harness.js';
 
@@ -22,7 +21,7 @@ function measureCpu(work: () => void): number {
 test('a hub opens and closes each link in constant time', { tags: ['slow'] }, () => {
   const costPerPeer = (count: number): number => {
     const spokes = peers(count).filter((each) => each !== SELF);
-    const hub = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: spokes, settings: { coin: 0 } });
+    const hub = new NodeHarness({ peers: spokes });
     const cost = measureCpu(() => {
       hub.publish('x');
       for (const spoke of spokes) hub.receive(spoke, vector('Me', 2));

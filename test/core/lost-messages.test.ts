@@ -4,7 +4,16 @@ import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
-import { NodeHarness, peer, vector } from './node-harness.js';
+import {
+  COURSE,
+  CourseHarness,
+  courseVector,
+  DEFAULT,
+  MODES,
+  type NodeHarness,
+  peer,
+  type TestMode,
+} from './node-harness.js';
 
 const [ann, bob, cid] = [peer(1), peer(2), peer(3)];
 const NAMES = new Map([
@@ -18,12 +27,17 @@ class Network {
   private readonly nodes = new Map<Peer, NodeHarness>();
   private readonly logs: FakeDurableLog[] = [];
 
-  constructor(private readonly settings: { readonly extensions?: number } = {}) {}
+  constructor(
+    private readonly mode: TestMode,
+    private readonly settings: { readonly extensions?: number } = {},
+  ) {}
 
   start(address: Peer, storage = new FakeDurableLog()): NodeHarness {
     const settings = { antiEntropy: 1_000, idRecoveryTimeout: 200, extensions: 1, ...this.settings };
     const peers = [...NAMES.keys()].filter((other) => other !== address);
-    const node = new NodeHarness({
+    const node = new this.mode.Harness({
+      arePeersUnknown: true,
+      epoch: `${this.logs.length}`.padStart(16, '0'),
       name: NAMES.get(address) as string,
       peers,
       settings,
@@ -55,124 +69,149 @@ const textsOf = (node: NodeHarness, origin: string) =>
     .map((line) => line.slice(origin.length + 1))
     .toSorted();
 
-describe.each([{ extensions: 1 }, { extensions: 0 }])('a node restored from an old backup: %o', (settings) => {
-  /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
-  const start = () => {
-    const network = new Network(settings);
-    const [log, holder] = [new FakeDurableLog(), new FakeDurableLog()];
-    const node = network.start(ann, log);
-    network.start(bob, holder);
-    network.run(2);
-    node.publish('one');
-    const backup = log.restart({ nextOwnId: 4 });
-    node.publish('two', 'three');
-    network.run(5);
-    network.stop(ann);
-    network.stop(bob);
-    return {
-      network,
-      restored: network.start(ann, backup),
-      third: network.start(cid),
-      startHolder: () => network.start(bob, holder.restart()),
+describe.each([{ extensions: 1 }, { extensions: 0 }])(
+  'a node in the course mode that is restored from an old backup: %o',
+  (settings) => {
+    /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
+    const start = () => {
+      const network = new Network(COURSE, settings);
+      const [log, holder] = [new FakeDurableLog(), new FakeDurableLog()];
+      const node = network.start(ann, log);
+      network.start(bob, holder);
+      network.run(2);
+      node.publish('one');
+      const backup = log.restart({ nextOwnId: 4 });
+      node.publish('two', 'three');
+      network.run(5);
+      network.stop(ann);
+      network.stop(bob);
+      return {
+        network,
+        restored: network.start(ann, backup),
+        third: network.start(cid),
+        startHolder: () => network.start(bob, holder.restart()),
+      };
     };
-  };
 
-  test('a node restored from an old backup, and its neighbors, recover the missing messages from a peer that starts later', () => {
-    const { network, restored, third, startHolder } = start();
-    network.run(60);
-    startHolder();
-    network.run(10);
-    for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
-  });
+    test('a node restored from an old backup, and its neighbors, recover the missing messages from a peer that starts later', () => {
+      const { network, restored, third, startHolder } = start();
+      network.run(60);
+      startHolder();
+      network.run(10);
+      for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
+    });
 
-  test('a node restored from an old backup can publish new messages before it has recovered the missing messages', () => {
-    const { network, restored, third, startHolder } = start();
-    network.run(10);
-    restored.publish('new');
-    network.run(5);
-    expect(textsOf(third, 'Ann')).toEqual(['1 one', '4 new']);
-    const holder = startHolder();
-    network.run(300);
-    restored.publish('last');
-    network.run(5);
-    for (const node of [restored, third, holder])
-      expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
-  });
-});
+    test('a node restored from an old backup can publish new messages before it has recovered the missing messages', () => {
+      const { network, restored, third, startHolder } = start();
+      network.run(10);
+      restored.publish('new');
+      network.run(5);
+      expect(textsOf(third, 'Ann')).toEqual(['1 one', '4 new']);
+      const holder = startHolder();
+      network.run(300);
+      restored.publish('last');
+      network.run(5);
+      for (const node of [restored, third, holder])
+        expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
+    });
+  },
+);
 
-/** Reports messages of Bob as damaged. Returns the IDs that are still damaged, which shrink as copies arrive. */
-function damage(node: NodeHarness, storage: FakeDurableLog, ...ids: readonly number[]): ReadonlySet<number> {
+/** Reports messages as damaged. Returns the IDs that are still damaged, which shrink as copies arrive. */
+function damage(
+  node: NodeHarness,
+  storage: FakeDurableLog,
+  origin: string,
+  ...ids: readonly number[]
+): ReadonlySet<number> {
   const damaged = new Set(ids);
-  storage.segments.damage = { restore: ({ origin, id }) => origin === 'Bob' && damaged.delete(id), abandon: () => {} };
-  for (const id of ids) node.run(({ rumors }) => rumors.setDamaged('Bob', id, true));
+  storage.segments.damage = { restore: (copy) => copy.origin === origin && damaged.delete(copy.id), abandon: () => {} };
+  for (const id of ids) node.run(({ rumors }) => rumors.setDamaged(origin, id, true));
   return damaged;
 }
 
-describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log: %o', (settings) => {
-  const entries = [1, 2, 3, 4, 5, 6].map((id) => rumorEntry('Bob', id, `text ${id}`, bob));
+describe.each([
+  ['the default mode', DEFAULT, {}],
+  ['the course mode', COURSE, { extensions: 1 }],
+  ['the course mode without extensions', COURSE, { extensions: 0 }],
+])('a node with a damaged log in %s', (_, mode, settings) => {
+  const origin = mode.originOf('Bob');
+  const entries = [1, 2, 3, 4, 5, 6].map((id) => rumorEntry(origin, id, `text ${id}`, bob));
 
   test('a node restores damaged messages even if its version vector does not fit in a datagram', () => {
-    const network = new Network(settings);
-    const others = Array.from({ length: 300 }, (_, at) => rumorEntry(`${at}`.padStart(250, '0'), 1, 'text 1', bob));
+    const network = new Network(mode, settings);
+    const others = Array.from({ length: 300 }, (_, at) =>
+      rumorEntry(mode.originOf(`${at}`.padStart(230, '0')), 1, 'text 1', bob),
+    );
     const storage = new FakeDurableLog({ entries: [...others, ...entries] });
-    const damaged = damage(network.start(ann, storage), storage, 3, 4);
+    const damaged = damage(network.start(ann, storage), storage, origin, 3, 4);
     network.start(bob, new FakeDurableLog({ entries: [...others, ...entries] }));
     network.run(10);
     expect([...damaged]).toEqual([]);
   });
 
-  test('Status packets sent ahead of the anti-entropy schedule do not stop a node from requesting damaged messages', () => {
+  test('a node sends the messages between two damaged records to a peer that does not need the first record', () => {
+    const network = new Network(mode, settings);
+    const storage = new FakeDurableLog({ entries });
+    damage(network.start(ann, storage), storage, origin, 2, 5);
+    // This peer has already deleted the first two messages.
+    const third = network.start(cid, new FakeDurableLog({ nextIds: new Map([[origin, 3]]) }));
+    network.run(10);
+    expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
+  });
+});
+
+test.each([{ extensions: 1 }, { extensions: 0 }])(
+  'Status packets sent ahead of the anti-entropy schedule do not stop a node from requesting damaged messages in the course mode: %o',
+  (settings) => {
+    const entries = [1, 2, 3, 4, 5, 6].map((id) => rumorEntry('Bob', id, `text ${id}`, bob));
     const peers = [ann, bob, cid, peer(4)];
     const storage = new FakeDurableLog({ entries });
-    const node = new NodeHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });
-    damage(node, storage, 3, 4);
+    const node = new CourseHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });
+    damage(node, storage, 'Bob', 3, 4);
     // Once the records are abandoned, only anti-entropy asks a course node for them.
     node.wait(120_000);
-    for (const each of peers) node.receive(each, vector('Bob', 3));
+    for (const each of peers) node.receive(each, courseVector('Bob', 3));
     let requestCount = 0;
     for (let id = 1; id <= 20; id++) {
       node.clear().receive(ann, rumor('Ann', id, 'x'));
-      for (const { to } of node.takeRumors()) node.receive(to, vector('Bob', 3, 'Ann', id + 1));
+      for (const { to } of node.takeRumors()) node.receive(to, courseVector('Bob', 3, 'Ann', id + 1));
       node.wait(500);
       const wants = node.takeStatuses().flatMap(({ status }) => status.want);
       requestCount += wants.filter(({ identifier, nextId }) => identifier === 'Bob' && nextId === 3).length;
     }
     expect(requestCount).toBeGreaterThan(8);
-  });
-
-  test('a node sends the messages between two damaged records to a peer that does not need the first record', () => {
-    const network = new Network(settings);
-    const storage = new FakeDurableLog({ entries });
-    damage(network.start(ann, storage), storage, 2, 5);
-    // This peer has already deleted the first two messages.
-    const third = network.start(cid, new FakeDurableLog({ nextIds: new Map([['Bob', 3]]) }));
-    network.run(10);
-    expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
-  });
-});
+  },
+);
 
 describe('IDs of which a log has no record', () => {
   /** Returns a log with the messages 1 and 6 and the route rumor 5. */
   const logOf = (origin: string) =>
     new FakeDurableLog({ entries: [rumorEntry(origin, 1, 'one'), { ...rumorEntry(origin, 6, 'six'), routeCount: 1 }] });
 
-  test.each(['Ann', 'Dan'])('a joiner logs one gap for the unrecorded IDs of %s if no node has them', (origin) => {
-    const network = new Network();
-    const node = network.start(ann, logOf(origin));
-    network.run(10);
-    node.publish('new');
-    const joiner = network.start(cid);
-    network.run(15);
-    expect(joiner.takeEvents('gap')).toMatchObject([{ origin, firstId: 2, lastId: 4 }]);
-    expect(textsOf(joiner, origin)).toContain('6 six');
-  });
+  test.each(MODES.flatMap((mode) => ['Ann', 'Dan'].map((name) => ({ mode, name }))))(
+    'a joiner logs one gap for the unrecorded IDs of $name if no node has them ($mode.name mode)',
+    ({ mode, name }) => {
+      const [network, origin] = [new Network(mode), mode.originOf(name)];
+      const node = network.start(ann, logOf(origin));
+      network.run(10);
+      node.publish('new');
+      const joiner = network.start(cid);
+      network.run(15);
+      expect(joiner.takeEvents('gap')).toMatchObject([{ origin, firstId: 2, lastId: 4 }]);
+      expect(textsOf(joiner, name)).toContain('6 six');
+    },
+  );
 
-  test('a joiner fetches unrecorded IDs from another node', () => {
-    const network = new Network();
-    network.start(ann, logOf('Dan'));
+  test.each(MODES)('a joiner fetches unrecorded IDs from another node ($name mode)', (mode) => {
+    const network = new Network(mode);
+    network.start(ann, logOf(mode.originOf('Dan')));
     const joiner = network.start(cid);
     network.run(2);
-    network.start(bob, new FakeDurableLog({ entries: [1, 2, 3, 4].map((id) => rumorEntry('Dan', id, 'one')) }));
+    network.start(
+      bob,
+      new FakeDurableLog({ entries: [1, 2, 3, 4].map((id) => rumorEntry(mode.originOf('Dan'), id, 'one')) }),
+    );
     network.run(10);
     expect(textsOf(joiner, 'Dan')).toEqual(['1 one', '2 one', '3 one', '4 one', '6 six']);
   });
@@ -181,7 +220,7 @@ describe('IDs of which a log has no record', () => {
     ['Ann', 8],
     ['Dan', 2],
   ])('a course node receives placeholders only from the origin of the IDs (%s)', (origin, nextId) => {
-    const network = new Network({ extensions: 0 });
+    const network = new Network(COURSE, { extensions: 0 });
     const node = network.start(ann, logOf(origin));
     network.run(10);
     node.publish('new');
@@ -191,9 +230,9 @@ describe('IDs of which a log has no record', () => {
   });
 });
 
-test('a node still serves a recovered message after it has published its next message', () => {
+test('a node in the course mode still serves a recovered message after it has published its next message', () => {
   const storage = new FakeDurableLog({ entries: [rumorEntry('Ann', 1, 'one')], nextOwnId: 3 });
-  const network = new Network();
+  const network = new Network(COURSE);
   const node = network.start(ann, storage);
   network.run(10);
   node.receive(bob, rumor('Ann', 2, 'found', new Uint8Array(8))).publish('new');

@@ -2,11 +2,10 @@
 
 import { describe, expect, test } from 'vitest';
 import { escapeInvisibleCharacters, findEquivalentName } from '../../src/core/protocol/names.js';
-import { rumor } from '../../src/core/protocol/packet.js';
 import { matchesKeywords } from '../../src/core/search/search-requests.js';
 import { escapeName } from '../../src/text/escape-name.js';
 import { entryAt } from '../support/messages.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { NodeHarness, peer, rumorFrom } from './node-harness.js';
 
 const [NFC, NFD] = ['Ren\u00e9', 'Rene\u0301'];
 
@@ -61,10 +60,10 @@ describe('Unicode normalization of names', () => {
   });
 
   test("a private message is addressed to the destination's name in its own Unicode normalization form, preferring an exact match", () => {
-    const node = new NodeHarness({ peers: [peer(1)] }).receive(peer(1), rumor(NFD, 1, 'x'));
+    const node = new NodeHarness({ peers: [peer(1)] }).receive(peer(1), rumorFrom(NFD, 1, 'x'));
     const send = () => node.run((core) => entryAt(core.log, core.services.sendPrivate('hi', NFC))).destination;
     expect(send()).toBe(NFD);
-    node.receive(peer(1), rumor(NFC, 1, 'x'));
+    node.receive(peer(1), rumorFrom(NFC, 1, 'x'));
     expect(send()).toBe(NFC);
   });
 

@@ -1,16 +1,35 @@
 // Test harness that runs a single core `Node` with a manual clock and records its packets and events.
+//
+// `NodeHarness` runs a plain node with the tree strategy, as `peerster node` does. `rumorFrom` and `vector` build the
+// packets of its peers. `CourseHarness`, `rumor` and `courseVector` are their counterparts in the course mode. A test
+// of behavior that each mode implements separately runs once for each element of `MODES`.
 
-import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
-import { Node, type NodeOptions } from '../../src/core/node.js';
-import type { ClockWarning, Outbox, Peer } from '../../src/core/protocol/context.js';
-import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
-import { COURSE_MODE, type NodeMode } from '../../src/core/protocol/node-mode.js';
 import {
+  BUILT_IN_STRATEGIES,
+  type DisseminationFactory,
+  defaultStrategy,
+} from '../../src/core/dissemination/built-in-strategies.js';
+import { Node, type NodeOptions } from '../../src/core/node.js';
+import type { Content } from '../../src/core/protocol/content.js';
+import type { ClockWarning, Outbox, Peer } from '../../src/core/protocol/context.js';
+import { joinOrigin, nodeNameOf } from '../../src/core/protocol/epoch.js';
+import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
+import { COURSE_MODE, type NodeMode, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
+import {
+  ALL_ORIGINS,
+  Capability,
+  type CheckpointEntry,
+  type ClusterFields,
   isRumor,
   isStatusPacket,
+  LISTED_ORIGINS,
+  type MessageRumor,
   type Packet,
+  type RouteRumor,
   type Rumor,
   routeRumor,
+  rumor,
+  STANDARD_CAPABILITIES,
   type Status,
   status,
   statusOf,
@@ -32,6 +51,8 @@ interface SentPacket<P extends Packet = Packet> {
 export interface NodeHarnessOptions {
   readonly name?: string;
   readonly peers?: readonly Peer[];
+  /** Whether the node starts without having met its configured peers (see `NodeHarness.meet`). */
+  readonly arePeersUnknown?: boolean;
   readonly simple?: boolean;
   readonly mode?: NodeMode | undefined;
   readonly strategy?: DisseminationFactory;
@@ -41,8 +62,9 @@ export interface NodeHarnessOptions {
   /** Memory budget of the node, in bytes. */
   readonly memory?: number | undefined;
   readonly fileHost?: NodeOptions['fileHost'];
+  /** The default is the epoch of `originOf`. A test that restarts a node must give each run its own epoch. */
   readonly epoch?: string | undefined;
-  readonly secureRandom?: SecureRandom;
+  readonly secureRandom?: NodeOptions['secureRandom'];
   readonly storage?: OpenedLog;
   readonly membership?: NodeOptions['membership'];
 }
@@ -63,17 +85,50 @@ export function peer(port: number): Peer {
 
 export const SELF = peer(5_000);
 
+const DEFAULT_EPOCH = 'e'.repeat(16);
+
+/** Returns the origin under which the named node publishes in the default mode. */
+export function originOf(name: string): string {
+  return joinOrigin(name, DEFAULT_EPOCH);
+}
+
+/** The capabilities that a node announces by default. */
+export const DEFAULT_CAPABILITIES = STANDARD_CAPABILITIES | Capability.trees;
+
+const PUBLISHED_AT_START: ClusterFields = {
+  publishedAt: VIRTUAL_EPOCH_MS,
+  requestId: '',
+  requestIndex: 0,
+  previous: undefined,
+};
+
+/** Builds a message that the named node has published in the default mode. */
+export function rumorFrom(name: string, id: number, content: Content | string, raw?: Uint8Array): MessageRumor {
+  return rumor(originOf(name), id, content, raw, PUBLISHED_AT_START);
+}
+
+/** Builds a route rumor that the named node has published in the default mode. */
+export function routeRumorFrom(name: string, id: number): RouteRumor {
+  return routeRumor(originOf(name), id, undefined, PUBLISHED_AT_START);
+}
+
 /**
- * Builds a Status from pairs of an origin and its next ID. For example, `vector('Ann', 3, 'Bob', 2)` describes a node
- * that has Ann's rumors 1 and 2 and Bob's rumor 1.
+ * Builds a default node's Status from pairs of a node name and a next ID. For example, `vector('Ann', 3, 'Bob', 2)`
+ * describes a node that has Ann's rumors 1 and 2 and Bob's rumor 1.
  */
 export function vector(...entries: readonly (string | number)[]): Status {
+  const wants = courseVector(...entries).want.map(({ identifier, nextId }) => want(originOf(identifier), nextId));
+  return status(wants, ALL_ORIGINS, DEFAULT_CAPABILITIES);
+}
+
+/** Like `vector`, but builds a course node's Status, which has neither epochs nor capabilities. */
+export function courseVector(...entries: readonly (string | number)[]): Status {
   const wants: Want[] = [];
   for (let at = 0; at < entries.length; at += 2) wants.push(want(entries[at] as string, entries[at + 1] as number));
   return status(wants);
 }
 
-/** Returns a source whose first two words form `epoch`, which is the first value that a cluster node draws. */
+/** Returns a source whose first two words form `epoch`, which is the first value that a node draws. */
 function startingWithEpoch(epoch: string): SecureRandom {
   const words = [epoch.slice(0, 8), epoch.slice(8)].map((digits) => Number.parseInt(digits, 16));
   const rest = new Random(0).fork(epoch);
@@ -81,10 +136,10 @@ function startingWithEpoch(epoch: string): SecureRandom {
 }
 
 /**
- * Runs one node with a manual clock and records all packets and events.
+ * Runs one node in the default mode with a manual clock, and records all packets and events.
  *
- * Extensions, anti-entropy, the ID recovery delay and the amplification limit are disabled by default, so the node acts
- * only in response to the test.
+ * Only anti-entropy is disabled by default, so that the node acts only in response to the test. The node has already
+ * met its configured peers, because the tree strategy would otherwise serve them by mongering.
  */
 export class NodeHarness {
   readonly node: Node;
@@ -98,6 +153,8 @@ export class NodeHarness {
   private events: NodeEvent[] = [];
 
   constructor(options: NodeHarnessOptions = {}) {
+    const { mode = PLAIN_MODE } = options;
+    const epoch = mode.kind === 'course' ? undefined : (options.epoch ?? DEFAULT_EPOCH);
     this.clockOffsetMs = options.clockOffsetMs ?? 0;
     const outbox: Outbox = {
       onLimit: (name) => void this.limits.add(name),
@@ -109,20 +166,14 @@ export class NodeHarness {
     };
     this.node = new Node({
       name: options.name ?? 'Me',
-      settings: settings({
-        antiEntropy: 0,
-        idRecoveryTimeout: 0,
-        extensions: 0,
-        amplificationLimit: 0,
-        ...options.settings,
-      }),
+      settings: settings({ antiEntropy: 0, ...options.settings }),
       random: new Random(options.seed ?? 1),
-      secureRandom: options.secureRandom ?? (options.epoch === undefined ? 'seeded' : startingWithEpoch(options.epoch)),
+      secureRandom: options.secureRandom ?? (epoch === undefined ? 'seeded' : startingWithEpoch(epoch)),
       fileHost: options.fileHost,
       outbox,
       simple: options.simple ?? false,
-      mode: options.mode ?? COURSE_MODE,
-      strategy: options.strategy,
+      mode,
+      strategy: options.strategy ?? BUILT_IN_STRATEGIES[defaultStrategy(mode)],
       address: '10.0.0.1:5000',
       peers: options.peers ?? [],
       isSelf: (candidate) => candidate === SELF,
@@ -133,7 +184,49 @@ export class NodeHarness {
       storage: options.storage,
       membership: options.membership,
     });
+    if (!options.arePeersUnknown && !options.simple) this.meet(...this.node.neighbors);
     this.sent = [];
+  }
+
+  /**
+   * Lets peers announce their capabilities and answer the node's address challenge, as default nodes do on first
+   * contact. The exchange is not recorded.
+   */
+  meet(...others: readonly Peer[]): this {
+    const { sent, events } = this;
+    const greeting = status([], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
+    for (const other of others)
+      for (const { packet } of this.clear().receive(other, greeting).takePackets('challenge'))
+        this.receive(other, { kind: 'challengeResponse', response: packet.challenge, status: greeting });
+    [this.sent, this.events] = [sent, events];
+    return this;
+  }
+
+  /**
+   * Acts as a peer that sends the Status `request` and answers the node's checkpoints until the node stops sending.
+   * Returns the rumors that the peer can accept, in order, and discards all other packets.
+   */
+  fetch(from: Peer, request: Status): readonly Rumor[] {
+    const nextIds = new Map(request.want.map(({ identifier, nextId }) => [identifier, nextId]));
+    const accepted: Rumor[] = [];
+    const report = ({ origin, ranges }: CheckpointEntry): CheckpointEntry => {
+      const nextId = nextIds.get(origin) ?? 1;
+      return { origin, nextId, ranges: ranges.filter(({ to }) => to > nextId), isRefused: false };
+    };
+    for (this.receive(from, request); this.sent.length > 0; )
+      for (const { packet } of this.takeSent().filter(({ to }) => to === from)) {
+        if (packet.kind === 'checkpoint')
+          this.receive(from, { kind: 'checkpointReport', number: packet.number, entries: packet.entries.map(report) });
+        if (!isRumor(packet) || packet.id !== (nextIds.get(packet.origin) ?? 1)) continue;
+        nextIds.set(packet.origin, packet.id + 1);
+        accepted.push(packet);
+      }
+    return accepted;
+  }
+
+  /** Returns the ID of the next rumor that the node expects from the named node. */
+  nextId(name: string): number {
+    return this.node.nextId(originOf(name));
   }
 
   /** Delivers one or more packets from a peer in a single event-loop iteration. */
@@ -217,20 +310,65 @@ export class NodeHarness {
     );
   }
 
-  /** The log entries, each formatted as `origin id text`. */
+  /** The log entries, each formatted as `name id text`. */
   get log(): readonly string[] {
     const entries: string[] = [];
     for (let at = this.node.log.oldest; at < this.node.log.end; at++) {
       const { origin, id, text } = entryAt(this.node.log, at);
-      entries.push(`${origin} ${id} ${text}`);
+      entries.push(`${nodeNameOf(origin)} ${id} ${text}`);
     }
     return entries;
   }
 }
 
+/**
+ * Runs one node in the course mode, with rumor mongering.
+ *
+ * Extensions, the ID recovery delay and the amplification limit are also disabled by default, so the node behaves like
+ * a course node.
+ */
+export class CourseHarness extends NodeHarness {
+  constructor(options: NodeHarnessOptions = {}) {
+    const settings = { idRecoveryTimeout: 0, extensions: false, amplificationLimit: 0, ...options.settings };
+    super({ ...options, mode: COURSE_MODE, arePeersUnknown: true, settings });
+  }
+
+  override nextId(name: string): number {
+    return this.node.nextId(name);
+  }
+}
+
+/** The harness of one mode, and the builders for the packets of its peers. */
+export interface TestMode {
+  readonly name: string;
+  readonly mode: NodeMode;
+  readonly Harness: typeof NodeHarness;
+  readonly originOf: typeof originOf;
+  readonly rumorFrom: typeof rumorFrom;
+  readonly vector: typeof vector;
+}
+
+export const DEFAULT: TestMode = {
+  name: 'default',
+  mode: PLAIN_MODE,
+  Harness: NodeHarness,
+  originOf,
+  rumorFrom,
+  vector,
+};
+export const COURSE: TestMode = {
+  name: 'course',
+  mode: COURSE_MODE,
+  Harness: CourseHarness,
+  originOf: (name) => name,
+  rumorFrom: rumor,
+  vector: courseVector,
+};
+export const MODES = [DEFAULT, COURSE];
+
 /** Formats a rumor as `Ann 1` to make assertion failures readable. */
-export function formatRumor(rumor: Rumor): string {
-  return `${rumor.origin} ${rumor.id}`;
+export function formatRumor({ origin, id }: Rumor): string {
+  return `${nodeNameOf(origin)} ${id}`;
 }
 
 /** Returns the rumors sent since the last call, formatted as `Ann 1 to 2`, where 2 is the recipient's port. */

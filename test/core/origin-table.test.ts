@@ -3,11 +3,10 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { joinOrigin } from '../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
-import { ALL_ORIGINS, Capability, isRumor, rumor, status } from '../../src/core/protocol/packet.js';
+import { joinOrigin, nodeNameOf } from '../../src/core/protocol/epoch.js';
+import { isRumor, rumor, STANDARD_CAPABILITIES } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
-import { NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
+import { MODES, NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const CAPACITY = 64;
@@ -15,15 +14,7 @@ const MEMORY = CAPACITY * 8 * 1_600;
 const PERIOD_MS = 2_000;
 
 function namesOf({ node }: NodeHarness): string[] {
-  return node.vector().map(({ identifier }) => identifier);
-}
-
-/** Offers fake origins for `periods` periods of the quota. */
-function flood(node: NodeHarness, from: Peer, prefix: string, periods = 12): void {
-  for (let period = 0; period < periods; period++) {
-    const fakes = Array.from({ length: CAPACITY }, (_, at) => rumor(`${prefix} ${period} ${at}`, 1, '.'));
-    node.receive(from, ...fakes).wait(PERIOD_MS);
-  }
+  return node.vector().map(({ identifier }) => nodeNameOf(identifier));
 }
 
 /** Connects `left` (at address a) to `right` (at address b) for `ms` milliseconds. Returns the packets, by kind. */
@@ -43,32 +34,40 @@ function connect(left: NodeHarness, right: NodeHarness, ms: number): { rumors: n
   return counts;
 }
 
-describe('evicting origins', () => {
+describe.each(MODES)('evicting origins in the $name mode', ({ Harness, originOf, rumorFrom, vector }) => {
+  /** Offers fake origins for `periods` periods of the quota. */
+  function flood(node: NodeHarness, from: Peer, prefix: string, periods = 12): void {
+    for (let period = 0; period < periods; period++) {
+      const fakes = Array.from({ length: CAPACITY }, (_, at) => rumorFrom(`${prefix} ${period} ${at}`, 1, '.'));
+      node.receive(from, ...fakes).wait(PERIOD_MS);
+    }
+  }
+
   test('a full table evicts from the peer that introduced the most origins', () => {
-    const node = new NodeHarness({ memory: MEMORY });
+    const node = new Harness({ memory: MEMORY }).meet(a, b);
     flood(node, a, 'fake');
-    node.publish('own').receive(b, rumor('Ann', 1, 'x'));
+    node.publish('own').receive(b, rumorFrom('Ann', 1, 'x'));
     flood(node, a, 'more', 100);
     expect(namesOf(node)).toEqual(expect.arrayContaining(['Me', 'Ann']));
     expect(namesOf(node).length).toBeLessThanOrEqual(CAPACITY);
   });
 
   test('a new origin is accepted after many peers have taken the last slot', () => {
-    const node = new NodeHarness({ memory: MEMORY });
-    for (let at = 0; at < 2 * CAPACITY; at++) node.receive(peer(100 + at), rumor(`fake ${at}`, 1, '.'));
+    const node = new Harness({ memory: MEMORY });
+    for (let at = 0; at < 2 * CAPACITY; at++) node.receive(peer(100 + at), rumorFrom(`fake ${at}`, 1, '.'));
     expect(namesOf(node)).toHaveLength(CAPACITY);
-    node.wait(PERIOD_MS).receive(b, rumor('Ann', 1, 'x'));
+    node.wait(PERIOD_MS).receive(b, rumorFrom('Ann', 1, 'x'));
     expect(namesOf(node)).toContain('Ann');
   });
 
   test('a flood through the only neighbor displaces neither earlier origins nor blocks later ones', () => {
-    const node = new NodeHarness({ memory: MEMORY, peers: [a] }).receive(a, rumor('Ann', 1, 'x'));
+    const node = new Harness({ memory: MEMORY, peers: [a] }).receive(a, rumorFrom('Ann', 1, 'x'));
     flood(node, a, 'fake', 100);
-    expect(namesOf(node.receive(a, rumor('Bob', 1, 'y')))).toEqual(expect.arrayContaining(['Ann', 'Bob']));
+    expect(namesOf(node.receive(a, rumorFrom('Bob', 1, 'y')))).toEqual(expect.arrayContaining(['Ann', 'Bob']));
   });
 
   test("discovered peers cannot displace a configured peer's origins", () => {
-    const node = new NodeHarness({ memory: MEMORY, peers: [a] });
+    const node = new Harness({ memory: MEMORY, peers: [a] });
     flood(node, a, 'honest', 1);
     const honest = namesOf(node);
     for (let at = 0; at < 20; at++) flood(node, peer(100 + at), `fake ${at}`, 2);
@@ -76,10 +75,10 @@ describe('evicting origins', () => {
   });
 
   test('an evicted origin continues with its next message and is not delivered twice', () => {
-    const node = new NodeHarness({ memory: MEMORY, peers: [a] }).receive(a, rumor('Ann', 1, 'x'));
-    node.run((core) => core.rumors.remove(['Ann']));
+    const node = new Harness({ memory: MEMORY, peers: [a] }).receive(a, rumorFrom('Ann', 1, 'x'));
+    node.run((core) => core.rumors.remove([originOf('Ann')]));
     flood(node, a, 'fake', 100);
-    node.receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'));
+    node.receive(a, rumorFrom('Ann', 1, 'x'), rumorFrom('Ann', 2, 'y'));
     expect(node.log.filter((line) => line.startsWith('Ann'))).toEqual(['Ann 1 x', 'Ann 2 y']);
   });
 
@@ -89,7 +88,7 @@ describe('evicting origins', () => {
     (name) => {
       const [left, right] = [b, a].map((other) => {
         const settings = { extensions: 1, antiEntropy: 1_000 };
-        const node = new NodeHarness({
+        const node = new Harness({
           memory: MEMORY,
           peers: [other, c],
           settings,
@@ -97,7 +96,7 @@ describe('evicting origins', () => {
           strategy: BUILT_IN_STRATEGIES[name],
         });
         flood(node, c, `fake ${other.port}`);
-        return node.receive(other, status([], ALL_ORIGINS, Capability.bundles)).clear();
+        return node.receive(other, { ...vector(), capabilities: STANDARD_CAPABILITIES }).clear();
       }) as [NodeHarness, NodeHarness];
       connect(left, right, 200_000);
       expect(connect(left, right, 20_000).rumors).toBe(0);
@@ -110,9 +109,9 @@ describe('expiring origins', () => {
   const AGE_MS = 16_000;
   const ANN = joinOrigin('Ann', '0'.repeat(16));
 
-  function member(name: string, other: Peer, settings: NodeHarnessOptions['settings'] = {}): NodeHarness {
-    const defaults = { extensions: 1, antiEntropy: 1_000, originExpiry: AGE_MS };
-    return new NodeHarness({ name, mode: clusterMode('test'), peers: [other], settings: { ...defaults, ...settings } });
+  function createNode(name: string, other: Peer, settings: NodeHarnessOptions['settings'] = {}): NodeHarness {
+    const defaults = { antiEntropy: 1_000, originExpiry: AGE_MS };
+    return new NodeHarness({ name, peers: [other], settings: { ...defaults, ...settings } });
   }
 
   function message(id: number, at: number) {
@@ -121,21 +120,21 @@ describe('expiring origins', () => {
   }
 
   test('an old origin is removed only after its last message has left the log', () => {
-    const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0));
+    const node = createNode('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0));
     expect(node.wait(2 * AGE_MS).hasRemoved(ANN, a)).toBe(false);
     expect(node.publish('x', 'y').wait(AGE_MS).hasRemoved(ANN, a)).toBe(true);
   });
 
   test('a publication time in the future does not postpone the expiry', () => {
-    const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 1e10)).publish('x', 'y');
+    const node = createNode('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 1e10)).publish('x', 'y');
     expect(node.wait(AGE_MS / 2).hasRemoved(ANN, a)).toBe(false);
     expect(node.wait(AGE_MS).hasRemoved(ANN, a)).toBe(true);
   });
 
   test('an expired origin that publishes again continues without a gap', () => {
-    const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0)).publish('x', 'y');
+    const node = createNode('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0)).publish('x', 'y');
     node.wait(2 * AGE_MS).receive(a, message(2, 2 * AGE_MS));
-    expect(node.log.at(-1)).toBe(`${ANN} 2 m2`);
+    expect(node.log.at(-1)).toBe('Ann 2 m2');
   });
 
   test.each([
@@ -143,9 +142,9 @@ describe('expiring origins', () => {
     { originExpiry: 100 * AGE_MS, maxLogEntries: 9 },
     { originExpiry: 100 * AGE_MS, maxLogEntries: 2 },
   ])('a joiner receives a silent origin from a peer with %o', (settings) => {
-    const old = member('Old', b, settings).receive(c, message(1, 0), message(2, 0), message(3, 0));
+    const old = createNode('Old', b, settings).receive(c, message(1, 0), message(2, 0), message(3, 0));
     old.run((core) => core.removePeer(c));
-    const joiner = member('New', a).wait(2 * AGE_MS);
+    const joiner = createNode('New', a).wait(2 * AGE_MS);
     connect(old.wait(2 * AGE_MS).clear(), joiner.clear(), 5_000);
     const { rumors, statuses } = connect(old, joiner, 20_000);
     expect([rumors, joiner.log.slice(-old.log.length)]).toEqual([0, old.log]);
@@ -158,32 +157,32 @@ describe('expiring origins', () => {
       node.receive(c, { ...message(1, at - 10 * AGE_MS), origin: `ended ${at}` }).wait(PERIOD_MS);
   }
 
-  function smallMember(maxLogEntries: number): NodeHarness {
-    const settings = { extensions: 1, antiEntropy: 1_000, originExpiry: AGE_MS, maxLogEntries };
-    return new NodeHarness({ mode: clusterMode('test'), memory: MEMORY, peers: [a, c], settings });
+  function createSmallNode(maxLogEntries: number): NodeHarness {
+    const settings = { antiEntropy: 1_000, originExpiry: AGE_MS, maxLogEntries };
+    return new NodeHarness({ memory: MEMORY, peers: [a, c], settings });
   }
 
   test('a full table evicts a silent origin for a new origin, and reports the limit', () => {
-    const node = smallMember(100);
+    const node = createSmallNode(100);
     addEnded(node, CAPACITY + 1);
     node.receive(a, message(1, node.now)).wait(PERIOD_MS).receive(a, message(1, node.now));
-    expect(namesOf(node)).toContain(ANN);
+    expect(namesOf(node)).toContain('Ann');
     expect(namesOf(node)).not.toContain('ended 0');
     expect(node.limits).toContain('origins');
   });
 
   test.each([false, true])('a forgotten origin is not delivered again (publishes again: %s)', (resumes) => {
     const old = [message(1, -20 * AGE_MS), message(2, -20 * AGE_MS)];
-    const node = smallMember(4).receive(a, ...old);
+    const node = createSmallNode(4).receive(a, ...old);
     addEnded(node, 3 * CAPACITY);
     expect(node.node.nextId(ANN)).toBe(1);
-    const keeper = member('Keeper', b)
+    const keeper = createNode('Keeper', b)
       .wait(node.now)
       .receive(b, ...old);
     if (resumes) keeper.receive(b, message(3, node.now));
     connect(keeper.clear(), node.clear(), 10_000);
-    expect(node.log.filter((line) => line.startsWith(ANN) && / m\d$/.test(line))).toEqual(
-      resumes ? [`${ANN} 3 m3`] : [],
+    expect(node.log.filter((line) => line.startsWith('Ann') && / m\d$/.test(line))).toEqual(
+      resumes ? ['Ann 3 m3'] : [],
     );
     expect(node.limits).toContain('tombstones');
     expect(connect(keeper, node, 10_000).rumors).toBe(0);
@@ -191,17 +190,17 @@ describe('expiring origins', () => {
 
   test('an own message stays in the backlog after its origin has become silent', () => {
     expect(
-      member('Me', a)
+      createNode('Me', a)
         .publish('x')
         .wait(2 * AGE_MS).node.backlogCount,
     ).toBe(1);
   });
 
   test('forged times in the future do not keep a new origin out', () => {
-    const node = smallMember(4);
+    const node = createSmallNode(4);
     for (let at = 0; at < 3 * CAPACITY; at++)
       node.receive(c, { ...message(1, 1e12), origin: `fake ${at}` }).wait(PERIOD_MS);
-    expect(node.receive(a, message(1, 0)).log.at(-1)).toBe(`${ANN} 1 m1`);
+    expect(node.receive(a, message(1, 0)).log.at(-1)).toBe('Ann 1 m1');
   });
 
   const YEAR_MS = 365 * 86_400_000;
@@ -210,7 +209,7 @@ describe('expiring origins', () => {
     ['receiver', YEAR_MS],
     ['publisher', -YEAR_MS],
   ])('messages arrive although the clock of the %s is wrong by a year', (wrong, offsetMs) => {
-    const [publisher, receiver] = [member('Publisher', b), member('Receiver', a)];
+    const [publisher, receiver] = [createNode('Publisher', b), createNode('Receiver', a)];
     const skewed = wrong === 'receiver' ? receiver : publisher;
     skewed.clockOffsetMs = offsetMs;
     connect(publisher.publish('one', 'two', 'three'), receiver, 4_000);
@@ -222,20 +221,20 @@ describe('expiring origins', () => {
     ['stepped ahead and is then corrected', YEAR_MS, 0],
     ['still behind', -YEAR_MS, -YEAR_MS],
   ])('a joiner receives recent history from a relay whose clock is %s', (_, first, second) => {
-    const relay = member('Relay', b, { maxLogEntries: 2 });
+    const relay = createNode('Relay', b, { maxLogEntries: 2 });
     relay.clockOffsetMs = Math.min(first, 0);
     relay.receive(c, message(1, 0), message(2, 0), message(3, 0)).run((core) => core.removePeer(c));
     relay.clockOffsetMs = first;
     relay.wait(3_000).clockOffsetMs = second;
-    const joiner = member('New', a).wait(3_000);
+    const joiner = createNode('New', a).wait(3_000);
     connect(relay.clear(), joiner.clear(), 5_000);
-    expect(joiner.log.slice(-2)).toEqual([`${ANN} 2 m2`, `${ANN} 3 m3`]);
+    expect(joiner.log.slice(-2)).toEqual(['Ann 2 m2', 'Ann 3 m3']);
   });
 
   test('a joiner receives the old messages of an origin that is still active', () => {
-    const old = member('Old', b).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));
+    const old = createNode('Old', b).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));
     old.wait(2 * AGE_MS).receive(c, message(5, 2 * AGE_MS));
-    const joiner = member('New', a).wait(2 * AGE_MS);
+    const joiner = createNode('New', a).wait(2 * AGE_MS);
     connect(old.clear(), joiner.clear(), 5_000);
     expect(joiner.log).toHaveLength(5);
   });

@@ -18,7 +18,7 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { encodedSize } from '../../src/wire/codec.js';
-import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './node-harness.js';
+import { CourseHarness, dropsOf, NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './node-harness.js';
 
 const [a, b, c] = peers(3) as [Peer, Peer, Peer];
 const OWN_EPOCH = 'f'.repeat(16);
@@ -30,7 +30,6 @@ function member(seeds: readonly string[] = [], options: NodeHarnessOptions = {})
     epoch: OWN_EPOCH,
     membership: { seeds, tags: {}, isSeed: false },
     ...options,
-    settings: { extensions: 1, amplificationLimit: 3, ...options.settings },
   });
 }
 
@@ -144,7 +143,7 @@ describe('the link handshake', () => {
   });
 
   test('is ignored in the course mode', () => {
-    const node = new NodeHarness().receive(a, HELLO, keepalive(1, 1, 1));
+    const node = new CourseHarness().receive(a, HELLO, keepalive(1, 1, 1));
     expect([node.takeSent(), dropsOf(node)]).toEqual([[], ['unknown-kind', 'unknown-kind']]);
   });
 });

@@ -2,12 +2,8 @@
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import {
-  ALL_ORIGINS,
-  Capability,
   dataReply,
   dataRequest,
   isRumor,
@@ -18,7 +14,23 @@ import {
   status,
 } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
-import { dropsOf, formatRumor, NodeHarness, peer, rumorsOf, SELF, vector } from './node-harness.js';
+import {
+  COURSE,
+  CourseHarness,
+  courseVector,
+  DEFAULT,
+  DEFAULT_CAPABILITIES,
+  dropsOf,
+  formatRumor,
+  MODES,
+  NodeHarness,
+  peer,
+  rumorFrom,
+  rumorsOf,
+  SELF,
+  type TestMode,
+  vector,
+} from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const addresses = (node: NodeHarness) =>
@@ -27,14 +39,14 @@ const addresses = (node: NodeHarness) =>
 test('the sender of a valid packet is added to the peer list after the configured peers', () => {
   const node = new NodeHarness({ peers: [c] })
     .receive(a, vector())
-    .receive(b, rumor('Ann', 1, 'x'))
+    .receive(b, rumorFrom('Ann', 1, 'x'))
     .receive(a, vector());
   expect(addresses(node)).toEqual(['3 configured', '1', '2']);
   expect(node.takeEvents('peer-discovered').map((event) => event.peer)).toEqual([a, b]);
 });
 
 test('a node sends rumors to discovered peers', () => {
-  expect(rumorsOf(new NodeHarness().receive(a, vector()).publish('x'))).toEqual(['Me 1 to 1']);
+  expect(rumorsOf(new NodeHarness().meet(a).publish('x'))).toEqual(['Me 1 to 1']);
 });
 
 test("the peer list ignores duplicates and the node's own address", () => {
@@ -96,7 +108,7 @@ test('a long peer list stays consistent when peers are added and removed', () =>
 
 test('anti-entropy rarely chooses a discovered peer that has been silent for many periods', () => {
   const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, peerIdlePeriods: 10 };
-  const node = new NodeHarness({ peers: [b, c], settings }).receive(a, vector()).clear();
+  const node = new NodeHarness({ peers: [b, c], settings }).meet(a).receive(a, vector()).clear();
   const countToDiscovered = (ms: number) => {
     const statuses = node.wait(ms).takeStatuses();
     return statuses.filter(({ to }) => to === a).length;
@@ -106,9 +118,9 @@ test('anti-entropy rarely chooses a discovered peer that has been silent for man
   expect(late / 300).toBeLessThan(0.03);
 });
 
-test("listPeers reports each peer's last receive time and dialect", () => {
-  const node = new NodeHarness({ peers: [a, b] }).wait(70).receive(a, vector());
-  node.receive(c, { ...vector(), dialect: 'reference' });
+test("listPeers reports each peer's last receive time and dialect in the course mode", () => {
+  const node = new CourseHarness({ peers: [a, b] }).wait(70).receive(a, courseVector());
+  node.receive(c, { ...courseVector(), dialect: 'reference' });
   const states = node.node.listPeers().map(({ heardAt, dialect }) => [heardAt, dialect]);
   expect(states).toEqual([
     [70, 'course'],
@@ -119,24 +131,23 @@ test("listPeers reports each peer's last receive time and dialect", () => {
 
 describe('the anti-amplification limit', () => {
   const [configuredPeer, unvalidated] = [peer(1), peer(2)];
-  const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
   /** The payload is sized so that an empty Status earns enough amplification budget for one rumor but not for two. */
   const TEXT = 'x'.repeat(40);
 
   /** Returns a node with the amplification limit enabled that has received Ann's rumors 1 to 20 from its only peer. */
-  function guardedNode(settings = {}, text = TEXT): NodeHarness {
-    const node = new NodeHarness({
+  function guardedNode({ Harness, rumorFrom }: TestMode, text = TEXT): NodeHarness {
+    const node = new Harness({
       peers: [configuredPeer],
-      settings: { coin: 0, amplificationLimit: 3, ...settings },
+      settings: { coin: 0, amplificationLimit: 3 },
     });
-    node.receive(configuredPeer, ...Array.from({ length: 20 }, (_, at) => rumor('Ann', at + 1, text)));
+    node.receive(configuredPeer, ...Array.from({ length: 20 }, (_, at) => rumorFrom('Ann', at + 1, text)));
     return node.clear();
   }
 
   /** Returns a node with the amplification limit enabled, 1 ms after an unvalidated peer has sent it a rumor. */
-  function nodeAfterFirstContact(text = 'x'): NodeHarness {
-    const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, text));
+  function nodeAfterFirstContact(mode: TestMode, text = 'x'): NodeHarness {
+    const node = guardedNode(mode).receive(unvalidated, mode.rumorFrom('Zoe', 1, text));
     return node.wait(1).clear();
   }
 
@@ -147,31 +158,104 @@ describe('the anti-amplification limit', () => {
       .flatMap(({ packet, to }) => (to !== unvalidated ? [] : isRumor(packet) ? formatRumor(packet) : packet.kind));
   }
 
-  describe('peers whose address has not been validated', () => {
+  describe('course nodes whose address has not been validated', () => {
     test('an unvalidated peer receives its first missing rumor immediately and no retransmissions', () => {
-      const node = guardedNode().receive(unvalidated, vector());
+      const node = guardedNode(COURSE).receive(unvalidated, courseVector());
       expect(sentTo(node)).toEqual(['Ann 1']);
       expect(sentTo(node.wait(60_000))).toEqual([]);
     });
 
     test('a new peer receives a full send window of rumors after it acknowledges the first rumor', () => {
-      const node = guardedNode().receive(unvalidated, vector()).wait(1).clear();
-      expect(sentTo(node.receive(unvalidated, vector('Ann', 2)))).toHaveLength(8);
+      const node = guardedNode(COURSE).receive(unvalidated, courseVector()).wait(1).clear();
+      expect(sentTo(node.receive(unvalidated, courseVector('Ann', 2)))).toHaveLength(8);
     });
 
     test('a node sends only one new rumor to an unvalidated peer that has sent it only one short rumor', () => {
-      const node = nodeAfterFirstContact('here I am');
+      const node = nodeAfterFirstContact(COURSE, 'here I am');
       const sent = () => sentTo(node).filter((each) => each !== 'status');
       for (let id = 21; id <= 30; id++) node.receive(configuredPeer, rumor('Ann', id, TEXT)).wait(1);
       expect(sent()).toHaveLength(1);
       expect(sentTo(node.wait(60_000)).filter((each) => each !== 'status')).toEqual([]);
     });
 
+    test('a peer can validate its address by acknowledging a rumor other than the latest one', () => {
+      const node = guardedNode(COURSE)
+        .receive(unvalidated, courseVector())
+        .wait(1)
+        .receive(unvalidated, courseVector())
+        .wait(1)
+        .clear();
+      expect(sentTo(node.receive(unvalidated, courseVector('Ann', 2))).length).toBeGreaterThan(1);
+    });
+
+    test('a peer stays unvalidated if it acknowledges rumors that were never sent to it', () => {
+      const node = guardedNode(COURSE).receive(unvalidated, courseVector()).wait(1).clear();
+      expect(sentTo(node.receive(unvalidated, courseVector('Ann', 15)))).toHaveLength(1);
+    });
+
+    test.each([
+      [100, 1],
+      [1_000, 19],
+    ])('an unvalidated peer receives a %i-character rumor after answering %i probe packets', (characters, times) => {
+      const node = guardedNode(COURSE, 'x'.repeat(characters));
+      const answer = () => sentTo(node.wait(1).receive(unvalidated, courseVector()));
+      let probes = 0;
+      for (let sent = answer(); !sent.includes('Ann 1'); sent = sent.flatMap(answer)) probes += sent.length;
+      expect(probes).toBe(times);
+    });
+
+    test('an unvalidated peer receives a Status packet instead of a new rumor that would exceed the anti-amplification limit', () => {
+      const node = nodeAfterFirstContact(COURSE);
+      node.receive(configuredPeer, rumor('Ann', 21, 'x'.repeat(1_000)));
+      expect(node.takeStatuses().filter(({ to }) => to === unvalidated)).toMatchObject([
+        { status: courseVector('Ann', 22) },
+      ]);
+    });
+
+    test('an acknowledgment to an unvalidated peer is truncated to stay within the anti-amplification limit', () => {
+      const node = guardedNode(COURSE);
+      for (let at = 0; at < 500; at++) node.receive(configuredPeer, rumor(`origin ${at}`, 1, 'x'));
+      const [answer] = node
+        .clear()
+        .receive(unvalidated, rumor('Zoe', 1, 'x'))
+        .takeStatuses();
+      expect(answer?.status.want[0]).toEqual({ identifier: 'Zoe', nextId: 2 });
+      expect(encodedSize(answer?.status ?? courseVector())).toBeLessThan(50);
+    });
+
+    test('a node stores a route rumor from an unvalidated peer of unknown implementation only after receiving it four times', () => {
+      const node = guardedNode(COURSE).receive(unvalidated, rumor('Zoe', 1, 'x'));
+      const nextIds = Array.from({ length: 4 }, () =>
+        node.wait(1).receive(unvalidated, routeRumor('Zoe', 2)).node.nextId('Zoe'),
+      );
+      expect(nextIds).toEqual([2, 2, 2, 3]);
+    });
+
+    test('addPeer lifts the anti-amplification limit for an unvalidated peer', () => {
+      const node = guardedNode(COURSE).receive(unvalidated, courseVector());
+      node.run((core) => core.addPeer(unvalidated));
+      expect(sentTo(node.wait(2_000).clear().receive(unvalidated, courseVector()))).toHaveLength(8);
+    });
+
+    test("a node serves a peer's requests once the peer has validated its address by acknowledging a rumor", () => {
+      const request = searchRequest('Ann', 9, ['*']);
+      const node = guardedNode(COURSE).receive(unvalidated, request);
+      expect(sentTo(node)).toEqual(['Ann 20']);
+      node.wait(1_000).receive(unvalidated, courseVector('Ann', 21)).clear();
+      expect(node.receive(unvalidated, request).takeSent()).toMatchObject([
+        { packet: { kind: 'searchRequest' }, to: configuredPeer },
+      ]);
+    });
+  });
+
+  describe.each(MODES)('unvalidated peers in the $name mode', (mode) => {
+    const { rumorFrom, vector } = mode;
+
     test.each([1, 50])(
       'each unvalidated peer delays at most one rumor to a configured peer, even after sending a large packet (%i peers)',
       (peerCount) => {
-        const node = guardedNode();
-        for (let at = 0; at < peerCount; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
+        const node = guardedNode(mode);
+        for (let at = 0; at < peerCount; at++) node.receive(peer(10 + at), rumorFrom('Zoe', 1, 'x'.repeat(8_000)));
         const isLate = (id: number) => {
           const sent = rumorsOf(node.wait(1).clear().publish('x'));
           node.receive(configuredPeer, vector('Ann', 21, 'Zoe', 2, 'Me', id + 1));
@@ -182,42 +266,15 @@ describe('the anti-amplification limit', () => {
     );
 
     test('a node sends nothing to an unvalidated peer that it has evicted, even when it later accepts a buffered rumor from that peer', () => {
-      const node = guardedNode().receive(unvalidated, rumor('Zoe', 2, 'too early'));
+      const node = guardedNode(mode).receive(unvalidated, rumorFrom('Zoe', 2, 'too early'));
       for (let other = 0; other < LIMITS.discoveredPeers; other++) node.receive(peer(10 + other), vector());
       node.clear();
-      expect(sentTo(node.receive(configuredPeer, rumor('Zoe', 1, 'x')).wait(1))).toEqual([]);
-      expect(node.node.nextId('Zoe')).toBe(3);
-    });
-
-    test('a peer can validate its address by acknowledging a rumor other than the latest one', () => {
-      const node = guardedNode().receive(unvalidated, vector()).wait(1).receive(unvalidated, vector()).wait(1).clear();
-      expect(sentTo(node.receive(unvalidated, vector('Ann', 2))).length).toBeGreaterThan(1);
-    });
-
-    test('a peer stays unvalidated if it acknowledges rumors that were never sent to it', () => {
-      const node = guardedNode().receive(unvalidated, vector()).wait(1).clear();
-      expect(sentTo(node.receive(unvalidated, vector('Ann', 15)))).toHaveLength(1);
-    });
-
-    test.each([
-      [100, 1],
-      [1_000, 19],
-    ])('an unvalidated peer receives a %i-character rumor after answering %i probe packets', (characters, times) => {
-      const node = guardedNode({}, 'x'.repeat(characters));
-      const answer = () => sentTo(node.wait(1).receive(unvalidated, vector()));
-      let probes = 0;
-      for (let sent = answer(); !sent.includes('Ann 1'); sent = sent.flatMap(answer)) probes += sent.length;
-      expect(probes).toBe(times);
-    });
-
-    test('an unvalidated peer receives a Status packet instead of a new rumor that would exceed the anti-amplification limit', () => {
-      const node = nodeAfterFirstContact();
-      node.receive(configuredPeer, rumor('Ann', 21, 'x'.repeat(1_000)));
-      expect(node.takeStatuses().filter(({ to }) => to === unvalidated)).toMatchObject([{ status: vector('Ann', 22) }]);
+      expect(sentTo(node.receive(configuredPeer, rumorFrom('Zoe', 1, 'x')).wait(1))).toEqual([]);
+      expect(node.nextId('Zoe')).toBe(3);
     });
 
     test('an unvalidated peer receives one file block per request, subject to a shared rate limit', () => {
-      const node = nodeAfterFirstContact();
+      const node = nodeAfterFirstContact(mode);
       const block = dataReply('Ann', 'Zoe', 9, new Uint8Array(32), new Uint8Array(8_192));
       const request = dataRequest('Zoe', 'Ann', 9, new Uint8Array(32));
       const blocksFor = (requests: number) => {
@@ -228,65 +285,19 @@ describe('the anti-amplification limit', () => {
       expect(blocksFor(1_000)).toBeLessThan(5 * LIMITS.unvalidatedBlockRate);
     });
 
-    test('an acknowledgment to an unvalidated peer is truncated to stay within the anti-amplification limit', () => {
-      const node = guardedNode();
-      for (let at = 0; at < 500; at++) node.receive(configuredPeer, rumor(`origin ${at}`, 1, 'x'));
-      const [answer] = node
-        .clear()
-        .receive(unvalidated, rumor('Zoe', 1, 'x'))
-        .takeStatuses();
-      expect(answer?.status.want[0]).toEqual({ identifier: 'Zoe', nextId: 2 });
-      expect(encodedSize(answer?.status ?? vector())).toBeLessThan(50);
-    });
-
-    test('a node stores a route rumor from an unvalidated peer of unknown implementation only after receiving it four times', () => {
-      const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, 'x'));
-      const nextIds = Array.from({ length: 4 }, () =>
-        node.wait(1).receive(unvalidated, routeRumor('Zoe', 2)).node.nextId('Zoe'),
-      );
-      expect(nextIds).toEqual([2, 2, 2, 3]);
-    });
-
-    test('addPeer lifts the anti-amplification limit for an unvalidated peer', () => {
-      const node = guardedNode().receive(unvalidated, vector());
-      node.run((core) => core.addPeer(unvalidated));
-      expect(sentTo(node.wait(2_000).clear().receive(unvalidated, vector()))).toHaveLength(8);
-    });
-
     test('an unvalidated peer cannot redirect the replies to its requests to other peers', () => {
-      const node = guardedNode();
+      const node = guardedNode(mode);
       node
         .receive(unvalidated, searchRequest('Ann', 9, ['*']))
         .receive(unvalidated, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
       expect(node.takeSent().filter(({ to }) => to !== unvalidated)).toEqual([]);
       expect(dropsOf(node)).toEqual(['no-route', 'no-route']);
     });
+  });
 
-    test("a node serves a peer's requests once the peer has validated its address by acknowledging a rumor", () => {
-      const request = searchRequest('Ann', 9, ['*']);
-      const node = guardedNode().receive(unvalidated, request);
-      expect(sentTo(node)).toEqual(['Ann 20']);
-      node.wait(1_000).receive(unvalidated, vector('Ann', 21)).clear();
-      expect(node.receive(unvalidated, request).takeSent()).toMatchObject([
-        { packet: { kind: 'searchRequest' }, to: configuredPeer },
-      ]);
-    });
-
-    test("a plain node sends an unvalidated peer the newest rumor of the requester's latest epoch", () => {
-      const newest = rumor(joinOrigin('Ann', '0123456789abcdef'), 1, 'x');
-      const node = new NodeHarness({
-        mode: PLAIN_MODE,
-        peers: [configuredPeer],
-        settings: { amplificationLimit: 3 },
-      });
-      node
-        .receive(configuredPeer, newest)
-        .clear()
-        .receive(unvalidated, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
-      expect(node.takeSent().filter(({ packet }) => isRumor(packet))).toMatchObject([
-        { packet: { origin: newest.origin, id: 1 }, to: unvalidated },
-      ]);
-    });
+  test("a node sends an unvalidated peer the newest rumor of the requester's latest epoch", () => {
+    const node = guardedNode(DEFAULT).receive(unvalidated, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
+    expect(rumorsOf(node)).toEqual(['Ann 20 to 2']);
   });
 
   describe('address validation challenges', () => {
@@ -295,19 +306,19 @@ describe('the anti-amplification limit', () => {
      * the node sends in reply.
      */
     function sentAfter(answer: (challenge: number) => number): readonly string[] {
-      const node = guardedNode({ extensions: 1 }).receive(unvalidated, { ...bundles, want: vector('Ann', 21).want });
+      const node = guardedNode(DEFAULT).receive(unvalidated, vector('Ann', 21));
       const challenge = node.takePackets('challenge')[0]?.packet.challenge ?? 0;
       expect(challenge).toBeGreaterThan(0);
       node.wait(1).receive(unvalidated, {
         kind: 'challengeResponse',
         response: answer(challenge),
-        status: status([], LISTED_ORIGINS, Capability.bundles),
+        status: status([], LISTED_ORIGINS, DEFAULT_CAPABILITIES),
       });
-      return sentTo(node.wait(1).clear().receive(unvalidated, bundles));
+      return sentTo(node.wait(1_000).clear().receive(unvalidated, vector()));
     }
 
     test("a peer's address is validated when the peer echoes the node's challenge", () => {
-      expect(sentAfter((challenge) => challenge).filter((sent) => sent !== 'status')).toHaveLength(20);
+      expect(sentAfter((challenge) => challenge).filter((sent) => sent.startsWith('Ann'))).toHaveLength(20);
     });
 
     test("a peer's address stays unvalidated if the peer echoes the wrong challenge", () => {
@@ -316,23 +327,23 @@ describe('the anti-amplification limit', () => {
   });
 
   test('a node echoes an address validation challenge from a peer', () => {
-    const node = new NodeHarness({ peers: [configuredPeer], settings: { extensions: 1 } }).receive(configuredPeer, {
+    const node = new NodeHarness({ peers: [configuredPeer] }).receive(configuredPeer, {
       kind: 'challenge',
       challenge: 7,
-      status: status([], LISTED_ORIGINS, Capability.bundles),
+      status: status([], LISTED_ORIGINS, DEFAULT_CAPABILITIES),
     });
-    expect(node.takeSent()).toMatchObject([
+    expect(node.takePackets('challengeResponse')).toMatchObject([
       { to: configuredPeer, packet: { kind: 'challengeResponse', response: 7, status: { want: [] } } },
     ]);
   });
 });
 
-test('unvalidated and removed peers do not count as replicas of a message', () => {
-  const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
+test('unvalidated and removed course nodes do not count as replicas of a message', () => {
+  const node = new CourseHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
   const replicas = node.node.progress.requestReplicas({ origin: 'Me', firstId: 1, lastId: 1, digest: 0 });
-  node.receive(b, vector('Me', 2));
+  node.receive(b, courseVector('Me', 2));
   expect(replicas.count()).toBe(0);
-  node.receive(a, vector('Me', 2));
+  node.receive(a, courseVector('Me', 2));
   expect(replicas.count()).toBe(1);
   node.run((core) => core.removePeer(a));
   expect(replicas.count()).toBe(0);

@@ -5,21 +5,23 @@ import { createContent } from '../../src/core/protocol/content.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
 import { entryAt } from '../support/messages.js';
-import { dropsOf, NodeHarness, peer } from './node-harness.js';
+import { COURSE, CourseHarness, DEFAULT, dropsOf, NodeHarness, peer, rumorFrom } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
 /** Returns a node with a route to Ann through `a` and a route to Bob through `b`. */
-function nodeWithRoutes(): NodeHarness {
-  const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Bob', 1, 'x'));
+function nodeWithRoutes({ Harness, rumorFrom } = DEFAULT): NodeHarness {
+  const node = new Harness({ peers: [a, b] }).receive(a, rumorFrom('Ann', 1, 'x')).receive(b, rumorFrom('Bob', 1, 'x'));
   return node.clear();
 }
 
 describe('sending private messages', () => {
-  test('a private message is sent to the next hop with a decremented hop limit and ID 0', () => {
+  test('a private message is sent to the next hop with a decremented hop limit', () => {
     const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
-    expect(node.takeSent()).toEqual([{ packet: privateMessage('Me', 0, 'hi', 'Ann', 9), to: a }]);
+    expect(node.takeSent()).toMatchObject([
+      { packet: { kind: 'private', origin: 'Me', text: 'hi', destination: 'Ann', hopLimit: 9 }, to: a },
+    ]);
   });
 
   test('a sent private message is logged without consuming a rumor ID', () => {
@@ -31,7 +33,7 @@ describe('sending private messages', () => {
       receivedFrom: undefined,
       at: 0,
     });
-    expect(node.node.nextId('Me')).toBe(1);
+    expect(node.nextId('Me')).toBe(1);
   });
 
   test("sendPrivate emits an event for the client's request even if there is no route to the destination", () => {
@@ -115,8 +117,8 @@ describe('forwarding private messages', () => {
   test('a private message for another node is forwarded with a decremented hop limit and is not logged', () => {
     const node = nodeWithRoutes();
     const before = node.node.log.end;
-    expect(node.receive(a, privateMessage('Ann', 0, 'hi', 'Bob', 4)).takeSent()).toEqual([
-      { packet: privateMessage('Ann', 0, 'hi', 'Bob', 3), to: b },
+    expect(node.receive(a, privateMessage('Ann', 7, 'hi', 'Bob', 4)).takeSent()).toMatchObject([
+      { packet: privateMessage('Ann', 7, 'hi', 'Bob', 3), to: b },
     ]);
     expect(node.node.log.end).toBe(before);
     expect(node.takeEvents('private')).toEqual([]);
@@ -131,25 +133,11 @@ describe('forwarding private messages', () => {
     expect(dropsOf(node)).toEqual(['hop-limit']);
   });
 
-  test('a private message for an unknown destination is dropped with reason no-route', () => {
+  test('a private message for an unknown destination starts a route discovery', () => {
     const node = nodeWithRoutes().receive(a, privateMessage('Ann', 0, 'hi', 'Absent', 5));
-    expect(node.takeSent()).toEqual([]);
-    expect(dropsOf(node)).toEqual(['no-route']);
-  });
-
-  test('a forwarded private message keeps its ID only if the next hop supports deduplication', () => {
-    const node = new NodeHarness({ peers: [a, b], settings: { extensions: 1 } })
-      .receive(b, status([], ALL_ORIGINS, Capability.bundles))
-      .receive(b, rumor('Bob', 1, 'x'))
-      .receive(a, rumor('Ann', 1, 'x'));
-    node
-      .clear()
-      .receive(a, privateMessage('Ann', 7, 'hi', 'Bob', 5))
-      .receive(b, privateMessage('Bob', 8, 'hi', 'Ann', 5));
-    expect(node.takePackets('private').map((one) => [one.to, one.packet.id])).toEqual([
-      [b, 7],
-      [a, 0],
-    ]);
+    expect(node.takeSent()).toMatchObject(
+      [a, b].map((to) => ({ packet: { kind: 'routeRequest', destination: 'Absent' }, to })),
+    );
   });
 
   test.each([privateMessage('', 0, 'hi', 'Bob', 5), privateMessage('Ann', 0, 'hi', '', 5)])(
@@ -162,10 +150,47 @@ describe('forwarding private messages', () => {
   );
 });
 
-test('each private message gets a distinct nonzero ID if the next hop supports deduplication', () => {
-  const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } })
-    .receive(a, status([], ALL_ORIGINS, Capability.bundles))
-    .receive(a, rumor('Ann', 1, 'x'));
+describe('private messages among course nodes', () => {
+  test('a private message is sent to the next hop with a decremented hop limit and ID 0', () => {
+    const node = nodeWithRoutes(COURSE);
+    node.run((core) => core.services.sendPrivate('hi', 'Ann'));
+    expect(node.takeSent()).toEqual([{ packet: privateMessage('Me', 0, 'hi', 'Ann', 9), to: a }]);
+  });
+
+  test('a private message for another node is forwarded with a decremented hop limit and is not logged', () => {
+    const node = nodeWithRoutes(COURSE);
+    const before = node.node.log.end;
+    expect(node.receive(a, privateMessage('Ann', 0, 'hi', 'Bob', 4)).takeSent()).toEqual([
+      { packet: privateMessage('Ann', 0, 'hi', 'Bob', 3), to: b },
+    ]);
+    expect(node.node.log.end).toBe(before);
+    expect(node.takeEvents('private')).toEqual([]);
+  });
+
+  test('a private message for an unknown destination is dropped with reason no-route', () => {
+    const node = nodeWithRoutes(COURSE).receive(a, privateMessage('Ann', 0, 'hi', 'Absent', 5));
+    expect(node.takeSent()).toEqual([]);
+    expect(dropsOf(node)).toEqual(['no-route']);
+  });
+
+  test('a forwarded private message keeps its ID only if the next hop supports deduplication', () => {
+    const node = new CourseHarness({ peers: [a, b], settings: { extensions: 1 } })
+      .receive(b, status([], ALL_ORIGINS, Capability.bundles))
+      .receive(b, rumor('Bob', 1, 'x'))
+      .receive(a, rumor('Ann', 1, 'x'));
+    node
+      .clear()
+      .receive(a, privateMessage('Ann', 7, 'hi', 'Bob', 5))
+      .receive(b, privateMessage('Bob', 8, 'hi', 'Ann', 5));
+    expect(node.takePackets('private').map((one) => [one.to, one.packet.id])).toEqual([
+      [b, 7],
+      [a, 0],
+    ]);
+  });
+});
+
+test('each private message gets a distinct nonzero ID', () => {
+  const node = new NodeHarness({ peers: [a] }).receive(a, rumorFrom('Ann', 1, 'x'));
   node.takeSent();
   // The peer sends no reports, so the messages must fit in the initial window.
   for (let count = 0; count < 10; count++) node.run((core) => core.services.sendPrivate('hi', 'Ann'));

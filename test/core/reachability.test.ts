@@ -1,21 +1,18 @@
 // Tests the reachability that a node reports for its peers, in networks that run in virtual time.
 
 import { describe, expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import { ALL_ORIGINS, Capability, status } from '../../src/core/protocol/packet.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
-import { NodeHarness, peer, peers, vector } from './node-harness.js';
+import { MODE_NAMES, MODE_OPTIONS } from '../support/simulator.js';
+import { DEFAULT_CAPABILITIES, NodeHarness, peer, peers, vector } from './node-harness.js';
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
 
-describe.each(['tree', 'mongering'] as const)('reachability with the %s strategy', (name) => {
-  const strategy = BUILT_IN_STRATEGIES[name];
-
+describe.each(MODE_NAMES)('reachability in the %s mode', (mode) => {
   function openNetwork(count: number, shape: 'star' | 'complete') {
-    const network = new MemoryNetwork(1);
+    const network = new MemoryNetwork(1, {}, MODE_OPTIONS[mode].mode);
     const spawn = (index: number, start = 0): MemoryNode => {
       const others = shape === 'star' && index > 0 ? [0] : range(count).filter((other) => other !== index);
-      return network.spawn({ name: `n${index}`, index, peers: others, strategy, start });
+      return network.spawn({ name: `n${index}`, index, peers: others, start });
     };
     const nodes = range(count).map((index) => spawn(index));
     const statesOf = (node: MemoryNode) => node.node.listPeers(network.now).map(({ reachability }) => reachability);
@@ -64,14 +61,14 @@ describe('listPeers', () => {
   const stateOf = ({ node }: NodeHarness) => node.listPeers()[0]?.reachability;
 
   test('reports a peer that never sent a packet as unknown until it fails to acknowledge a rumor', () => {
-    const node = new NodeHarness({ peers: [peer(1)] }).wait(60_000);
+    const node = new NodeHarness({ peers: [peer(1)], arePeersUnknown: true }).wait(60_000);
     expect(stateOf(node)).toBe('unknown');
     expect(stateOf(node.publish('hello').wait(9_000))).toBe('unknown');
     expect(stateOf(node.wait(1_000))).toBe('unreachable');
   });
 
   test('reports a peer as unknown long after its only packet', () => {
-    const node = new NodeHarness({ peers: [peer(1)] }).receive(peer(1), vector());
+    const node = new NodeHarness({ peers: [peer(1)], arePeersUnknown: true }).receive(peer(1), vector());
     expect([stateOf(node), stateOf(node.wait(61_000))]).toEqual(['reachable', 'unknown']);
   });
 
@@ -80,9 +77,9 @@ describe('listPeers', () => {
     const view = { length: 100, at: (at: number) => list[at], indexOf: list.indexOf.bind(list) };
     const node = new NodeHarness({
       peers: { ...view, [Symbol.iterator]: () => list.values() } as unknown as typeof list,
-      settings: { extensions: 1 },
-    }).receive(peer(200), status([], ALL_ORIGINS, Capability.bundles));
+      arePeersUnknown: true,
+    }).receive(peer(200), vector());
     const added = node.run((core) => core.addPeer(peer(200)));
-    expect(added).toMatchObject({ capabilities: Capability.bundles, heardAt: 0, reachability: 'reachable' });
+    expect(added).toMatchObject({ capabilities: DEFAULT_CAPABILITIES, heardAt: 0, reachability: 'reachable' });
   });
 });

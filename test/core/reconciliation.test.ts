@@ -5,7 +5,6 @@ import { VectorFingerprinter } from '../../src/core/dissemination/reconciliation
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Capability,
   type Fingerprints,
   fingerprintPacket,
   LISTED_ORIGINS,
@@ -17,11 +16,20 @@ import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { encodedSize } from '../../src/wire/codec.js';
-import { dropsOf, NodeHarness, peer } from './node-harness.js';
+import {
+  CourseHarness,
+  DEFAULT_CAPABILITIES,
+  dropsOf,
+  NodeHarness,
+  originOf,
+  peer,
+  rumorFrom,
+} from './node-harness.js';
 
 const [a, b, source] = [peer(1), peer(2), peer(3)];
 const NAMES = Array.from({ length: 5_000 }, (_, at) => `origin-${at}`);
-const SETTINGS = { coin: 0, extensions: 1, ackDelay: 0, antiEntropyJitter: 0 } as const;
+const ORIGINS = NAMES.map(originOf);
+const SETTINGS = { ackDelay: 0, antiEntropyJitter: 0 } as const;
 
 /**
  * Returns a node that has one rumor from each origin in `names`, plus the rumors in `more`. Its only peer, `other`,
@@ -29,10 +37,14 @@ const SETTINGS = { coin: 0, extensions: 1, ackDelay: 0, antiEntropyJitter: 0 } a
  */
 function nodeWithOrigins(names: readonly string[], other: Peer, ...more: readonly Rumor[]): NodeHarness {
   const node = new NodeHarness({ peers: [source], settings: { ...SETTINGS, antiEntropy: other === b ? 1_000 : 0 } });
-  node.receive(source, ...names.map((name) => rumor(name, 1, 'x')), ...more);
+  node.receive(source, ...names.map((name) => rumorFrom(name, 1, 'x')), ...more);
   node.node.removePeer(source);
   node.node.addPeer(other);
-  return node.receive(other, status([], LISTED_ORIGINS, Capability.bundles)).clear();
+  const content = status([], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
+  return node
+    .receive(other, { kind: 'introduction', name: `n${other.port}`, wantsName: false, content })
+    .wait(1_000)
+    .clear();
 }
 
 /**
@@ -42,7 +54,9 @@ function nodeWithOrigins(names: readonly string[], other: Peer, ...more: readonl
 function exchange(first: NodeHarness, second: NodeHarness) {
   const sent = { packets: 0, bytes: 0 };
   first.wait(first.node.nextAntiEntropy - first.now);
-  for (let [from, to] = [first, second], silent = 0; silent < 2; [from, to] = [to, from]) {
+  for (let [from, to] = [first, second], silent = 0; silent < 4; [from, to] = [to, from]) {
+    // The tree strategy requests a missing rumor only once the rumor can no longer be in transit.
+    if (silent >= 2) from.wait(first.node.nextAntiEntropy - 1 - from.now);
     const packets = from.takeSent().map(({ packet }) => packet);
     silent = packets.length === 0 ? silent + 1 : 0;
     sent.packets += packets.length;
@@ -76,27 +90,29 @@ describe('reconciliation of version vectors with 5,000 origins', () => {
         nodeWithOrigins(laggingIndex === 1 ? most : NAMES, a),
       ] as const;
       const sent = exchange(...nodes);
-      expect(nodes.map(({ node }) => node.nextId('origin-4711'))).toEqual([2, 2]);
+      expect(nodes.map((node) => node.nextId('origin-4711'))).toEqual([2, 2]);
       expect(sent.packets).toBeLessThanOrEqual(8);
       expect(sent.bytes).toBeLessThan(2_500);
     },
   );
 
   test('version vector reconciliation finds the only origin that has a newer rumor', () => {
-    const nodes = [nodeWithOrigins(NAMES, b, rumor('origin-0', 2, 'news')), nodeWithOrigins(NAMES, a)] as const;
+    const nodes = [nodeWithOrigins(NAMES, b, rumorFrom('origin-0', 2, 'news')), nodeWithOrigins(NAMES, a)] as const;
     exchange(...nodes);
     expect(nodes[1].log.at(-1)).toBe('origin-0 2 news');
   });
 
-  test('two nodes with equal version vectors exchange no rumors on first contact', () => {
-    const [first, second] = [nodeWithOrigins(NAMES, b), nodeWithOrigins(NAMES, a)];
-    for (const [node, other] of [
-      [first, b],
-      [second, a],
-    ] as const) {
-      node.node.removePeer(other);
+  test('two nodes in the course mode with equal version vectors exchange no rumors on first contact', () => {
+    const [first, second] = [b, a].map((other) => {
+      const node = new CourseHarness({
+        peers: [source],
+        settings: { ...SETTINGS, extensions: true, antiEntropy: 1_000 },
+      });
+      node.receive(source, ...NAMES.map((name) => rumor(name, 1, 'x')));
+      node.node.removePeer(source);
       node.node.addPeer(other);
-    }
+      return node.clear();
+    }) as [NodeHarness, NodeHarness];
     first.wait(first.node.nextAntiEntropy - first.now);
     const sent = first.takeSent().map(({ packet }) => packet);
     expect(sent).toMatchObject([{ kind: 'status' }]);
@@ -115,14 +131,14 @@ describe('reconciliation of version vectors with 5,000 origins', () => {
 });
 
 test('a small version vector is sent in full instead of as a fingerprint', () => {
-  const [sent] = nodeWithOrigins(NAMES.slice(0, 50), b).wait(1_000).takePackets('status');
-  expect(sent?.packet.want).toHaveLength(50);
+  const [sent] = nodeWithOrigins(NAMES.slice(0, 20), b).wait(1_000).takePackets('status');
+  expect(sent?.packet.want).toHaveLength(20);
 });
 
 describe('forged fingerprints', () => {
   /** Builds ranges of 50 origins, each with an incorrect fingerprint. */
   const forgedFingerprints = (salt: number): Fingerprints => {
-    const sorted = NAMES.toSorted();
+    const sorted = ORIGINS.toSorted();
     const ends = sorted.filter((_, at) => at % 50 === 49);
     return { salt, ranges: ends.map((upTo, at) => ({ after: ends[at - 1] ?? '', upTo, fingerprint: 1 })) };
   };
@@ -132,10 +148,10 @@ describe('forged fingerprints', () => {
   test('a node sends a limited number of replies per anti-entropy period to a peer that forges version vector fingerprints', () => {
     const node = nodeWithOrigins(NAMES, b);
     for (let salt = 0; salt < 100; salt++)
-      node.receive(b, fingerprintPacket(forgedFingerprints(salt), Capability.bundles));
+      node.receive(b, fingerprintPacket(forgedFingerprints(salt), DEFAULT_CAPABILITIES));
     const part = DEFAULT_SETTINGS.maxStatusPartBytes;
     expect(bytesTo(node)).toBeLessThan(3.2 * part);
-    node.receive(b, fingerprintPacket(forgedFingerprints(1), Capability.bundles));
+    node.receive(b, fingerprintPacket(forgedFingerprints(1), DEFAULT_CAPABILITIES));
     expect(bytesTo(node)).toBe(0);
   });
 
@@ -145,7 +161,7 @@ describe('forged fingerprints', () => {
     const node = nodeWithOrigins(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
-      node.wait(1_000).receive(b, fingerprintPacket(forgedFingerprints(period), Capability.bundles));
+      node.wait(1_000).receive(b, fingerprintPacket(forgedFingerprints(period), DEFAULT_CAPABILITIES));
       for (const { status: answer } of node.takeStatuses())
         for (const { identifier } of answer.want) listed.add(identifier);
     }
@@ -154,8 +170,8 @@ describe('forged fingerprints', () => {
 
   test('a node answers version vector fingerprints from an unvalidated peer only with an address validation challenge', () => {
     const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
-    node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).clear();
-    node.receive(b, fingerprintPacket(forgedFingerprints(1), Capability.bundles));
+    node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumorFrom(name, 1, 'x'))).clear();
+    node.receive(b, fingerprintPacket(forgedFingerprints(1), DEFAULT_CAPABILITIES));
     const [answer, ...more] = node.takeSent();
     expect(more).toEqual([]);
     expect(answer?.packet).toMatchObject({ kind: 'challenge', status: { want: [] } });
@@ -164,10 +180,10 @@ describe('forged fingerprints', () => {
   test("a node compares a peer's fingerprints at most 32 times per anti-entropy period, and never if the peer is unvalidated", () => {
     const compared = (settings: { readonly amplificationLimit: number }, time = 0) => {
       const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } })
-        .receive(source, rumor('Ann', 1, 'x'))
+        .receive(source, rumorFrom('Ann', 1, 'x'))
         .clear();
       const entry = new VectorFingerprinter({
-        sorted: [Object.assign(new Origin('Ann', undefined, 0, new MessageLog()), { nextId: 2 })],
+        sorted: [Object.assign(new Origin(originOf('Ann'), undefined, 0, new MessageLog()), { nextId: 2 })],
         version: 1,
       });
       for (let salt = 0; salt < 1_000; salt++) {
@@ -176,7 +192,7 @@ describe('forged fingerprints', () => {
           .wait(time)
           .receive(
             b,
-            fingerprintPacket({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Capability.bundles),
+            fingerprintPacket({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, DEFAULT_CAPABILITIES),
           );
       }
       return node.takeEvents('in-sync').length;
@@ -189,7 +205,7 @@ describe('forged fingerprints', () => {
   test('a node drops a version vector fingerprint whose range bounds exceed the maximum name length', () => {
     const node = nodeWithOrigins(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
-    node.receive(b, fingerprintPacket({ salt: 1, ranges }, Capability.bundles));
+    node.receive(b, fingerprintPacket({ salt: 1, ranges }, DEFAULT_CAPABILITIES));
     expect(dropsOf(node)).toEqual(['bad-name']);
   });
 });

@@ -5,42 +5,42 @@ import { rangeDigest } from '../../src/core/delivery/progress-reporter.js';
 import type { Peers } from '../../src/core/peers/peers.js';
 import { createContent } from '../../src/core/protocol/content.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
-import {
-  ALL_ORIGINS,
-  Capability,
-  type MessageRange,
-  type Packet,
-  status,
-  want,
-} from '../../src/core/protocol/packet.js';
+import { type MessageRange, type Packet } from '../../src/core/protocol/packet.js';
 import type { RumorStore } from '../../src/core/rumors/rumor-store.js';
 import { rumorOrRoute } from '../support/messages.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
-import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
+import {
+  CourseHarness,
+  courseVector,
+  DEFAULT_CAPABILITIES,
+  dropsOf,
+  NodeHarness,
+  originOf,
+  peer,
+  vector,
+} from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
-const CAPABILITIES = Capability.bundles | Capability.routes;
 const range: MessageRange = {
-  origin: 'Ann',
+  origin: originOf('Ann'),
   firstId: 1,
   lastId: 3,
   digest: rangeDigest(createContent('x'), createContent('z')),
 };
 
 function query(saved = [range]): Packet {
-  const progress = { origins: [{ origin: 'Ann', nextId: 0, saved, discarded: [] }], holder: '' };
+  const progress = { origins: [{ origin: originOf('Ann'), nextId: 0, saved, discarded: [] }], holder: '' };
   return { kind: 'checkpoint', number: 1, entries: [], progress };
 }
 
 function report(holder: string, saved = [range], number = 1): Packet {
-  const progress = { origins: [{ origin: 'Ann', nextId: 4, saved, discarded: [] }], holder };
+  const progress = { origins: [{ origin: originOf('Ann'), nextId: 4, saved, discarded: [] }], holder };
   return { kind: 'checkpointReport', number, entries: [], progress };
 }
 
 describe('ProgressReporter', () => {
-  const open = (storage?: FakeDurableLog) =>
-    new NodeHarness({ peers: [a], settings: { extensions: 1 }, ...(storage && { storage }) });
-  const messages = (...texts: string[]) => texts.map((text, at) => rumorOrRoute('Ann', at + 1, text));
+  const open = (storage?: FakeDurableLog) => new NodeHarness({ peers: [a], ...(storage && { storage }) });
+  const messages = (...texts: string[]) => texts.map((text, at) => rumorOrRoute(originOf('Ann'), at + 1, text));
   const confirmationsOf = (node: NodeHarness) =>
     node
       .takePackets('checkpointReport')
@@ -78,17 +78,16 @@ describe('ProgressReporter', () => {
     expect(confirmationsOf(open().receive(a, ...rumors, query()))).toEqual([]);
   });
 
-  test.each([['skipped', { nextIds: new Map([['Ann', 3]]), entries: [rumorEntry('Ann', 3, 'z', a)] }]])(
-    'a node that has %s part of a batch does not confirm it',
-    (_, state) => {
-      const node = open(new FakeDurableLog(state)).receive(a, query());
-      expect([node.node.nextId('Ann'), confirmationsOf(node)]).toEqual([4, []]);
-    },
-  );
+  test.each([
+    ['skipped', { nextIds: new Map([[originOf('Ann'), 3]]), entries: [rumorEntry(originOf('Ann'), 3, 'z', a)] }],
+  ])('a node that has %s part of a batch does not confirm it', (_, state) => {
+    const node = open(new FakeDurableLog(state)).receive(a, query());
+    expect([node.nextId('Ann'), confirmationsOf(node)]).toEqual([4, []]);
+  });
 
   test('a node does not confirm a batch with a damaged record', () => {
     const node = open().receive(a, ...messages('x', 'y', 'z'));
-    node.node.rumors.setDamaged('Ann', 2, true);
+    node.node.rumors.setDamaged(originOf('Ann'), 2, true);
     expect(confirmationsOf(node.receive(a, query()))).toEqual([]);
   });
 
@@ -99,7 +98,7 @@ describe('ProgressReporter', () => {
     ['has with another payload', messages('old', 'y', 'z'), undefined, [range]],
   ] as const)('a node reports whether it can ever confirm a message that it %s', (_, rumors, hole, discarded) => {
     const node = open().receive(a, ...rumors);
-    (node.node.rumors as RumorStore).find('Ann')?.setHole({ from: 2, to: 3 }, hole);
+    (node.node.rumors as RumorStore).find(originOf('Ann'))?.setHole({ from: 2, to: 3 }, hole);
     const [answer] = node.receive(a, query()).takePackets('checkpointReport');
     expect(answer?.packet.progress?.origins).toMatchObject([{ saved: [], discarded }]);
   });
@@ -116,15 +115,15 @@ describe('ProgressReporter', () => {
 });
 
 describe('ReplicaTracker', () => {
-  function open(options: NodeHarnessOptions = {}) {
-    const node = new NodeHarness({ name: 'Ann', peers: [a, b], settings: { extensions: 1 }, ...options });
+  function open() {
+    const node = new NodeHarness({ name: 'Ann', peers: [a, b] });
     return { node, replicas: node.publish('x', 'y', 'z').run((core) => core.progress.requestReplicas(range)) };
   }
 
   /** Returns a node whose only neighbor has acknowledged the messages. */
   function openAcknowledged() {
-    const node = new NodeHarness({ name: 'Ann', peers: [a], settings: { extensions: 1 } }).publish('x', 'y', 'z');
-    node.receive(a, status([want('Ann', 4)], ALL_ORIGINS, CAPABILITIES)).clear();
+    const node = new NodeHarness({ name: 'Ann', peers: [a] }).publish('x', 'y', 'z');
+    node.receive(a, vector('Ann', 4)).clear();
     const request = () => node.run((core) => core.progress.requestReplicas({ ...range }));
     return { node, request };
   }
@@ -132,7 +131,7 @@ describe('ReplicaTracker', () => {
   test("a Peerster neighbor's acknowledgment does not count, and its confirmation costs one query", () => {
     const { node, request } = openAcknowledged();
     const replicas = request();
-    node.receive(a, status([want('Ann', 4)], ALL_ORIGINS, CAPABILITIES));
+    node.receive(a, vector('Ann', 4));
     expect(replicas.count()).toBe(0);
     expect(node.receive(a, report('Bob')).wait(250).takeSent()).toEqual([{ to: a, packet: query() }]);
     expect(replicas.count()).toBe(1);
@@ -173,7 +172,7 @@ describe('ReplicaTracker', () => {
   test('confirmations count once per name, and never for the own name or for other messages', () => {
     const { node, replicas } = open();
     node.receive(a, report('Bob')).receive(b, report('Bob'));
-    node.receive(c, report('Ann'), report('Cat', [{ ...range, digest: 1 }]));
+    node.meet(c).receive(c, report('Ann'), report('Cat', [{ ...range, digest: 1 }]));
     expect(replicas.count()).toBe(1);
     node.receive(c, report('Cat'));
     expect(replicas.count()).toBe(2);
@@ -182,7 +181,7 @@ describe('ReplicaTracker', () => {
   test('a neighbor stops counting when it restarts without the messages or stops renewing its confirmation', () => {
     const { node, replicas } = open();
     node.receive(a, report('Bob')).receive(b, report('Cat'));
-    node.receive(a, status([], ALL_ORIGINS, CAPABILITIES));
+    node.receive(a, vector());
     expect(replicas.count()).toBe(1);
     node.wait(1_001);
     expect(replicas.count()).toBe(0);
@@ -190,7 +189,10 @@ describe('ReplicaTracker', () => {
 
   test('a wait is futile only if the neighbors that have not discarded the messages are too few', () => {
     const { node, replicas } = open();
-    const progress = { origins: [{ origin: 'Ann', nextId: 4, saved: [], discarded: [range] }], holder: 'Bob' };
+    const progress = {
+      origins: [{ origin: originOf('Ann'), nextId: 4, saved: [], discarded: [range] }],
+      holder: 'Bob',
+    };
     node.receive(a, report('Bob'), { kind: 'checkpointReport', number: 2, entries: [], progress });
     expect([replicas.count(), replicas.isFutile(1), replicas.isFutile(2)]).toEqual([0, false, true]);
     node.receive(a, report('Bob'));
@@ -202,13 +204,18 @@ describe('ReplicaTracker', () => {
     const replicas = request();
     node.receive(a, report('Bob'));
     expect([replicas.count(), node.node.backlogCount]).toEqual([1, 0]);
-    node.run(({ peers }) => (peers as Peers).link(a, 'Bob', CAPABILITIES));
+    node.run(({ peers }) => (peers as Peers).link(a, 'Bob', DEFAULT_CAPABILITIES));
     expect([replicas.count(), node.node.backlogCount]).toEqual([0, 3]);
   });
 
   test('course nodes count once per port and are never asked for confirmations', () => {
-    const { node, replicas } = open();
-    for (const from of [a, { host: '10.0.0.2', port: a.port }, b]) node.receive(from, vector('Ann', 4));
+    const node = new CourseHarness({ name: 'Ann', peers: [a, b], settings: { extensions: true } }).publish(
+      'x',
+      'y',
+      'z',
+    );
+    const replicas = node.run((core) => core.progress.requestReplicas({ ...range, origin: 'Ann' }));
+    for (const from of [a, { host: '10.0.0.2', port: a.port }, b]) node.receive(from, courseVector('Ann', 4));
     expect(replicas.count()).toBe(2);
     expect(node.wait(500).takePackets('checkpoint')).toEqual([]);
   });

@@ -2,15 +2,15 @@
 
 import { describe, expect, test } from 'vitest';
 import { rumor } from '../../src/core/protocol/packet.js';
-import { NodeHarness, peer, vector } from './node-harness.js';
+import { CourseHarness, courseVector, type NodeHarness, peer } from './node-harness.js';
 
 const a = peer(1);
-const recoveringNode = () => new NodeHarness({ peers: [a], settings: { idRecoveryTimeout: 200, coin: 0 } });
+const recoveringNode = () => new CourseHarness({ peers: [a], settings: { idRecoveryTimeout: 200, coin: 0 } });
 
 test('a node with configured peers waits for a Status packet before it assigns its first rumor ID', () => {
   const node = recoveringNode();
   expect(node.node.isSettled).toBe(false);
-  expect(node.receive(a, vector('Ann', 3)).node.isSettled).toBe(true);
+  expect(node.receive(a, courseVector('Ann', 3)).node.isSettled).toBe(true);
 });
 
 test('a starting node stops waiting for a Status packet after idRecoveryTimeout', () => {
@@ -20,21 +20,21 @@ test('a starting node stops waiting for a Status packet after idRecoveryTimeout'
 });
 
 test('a node without configured peers can assign rumor IDs immediately', () => {
-  expect(new NodeHarness({ settings: { idRecoveryTimeout: 200 } }).node.isSettled).toBe(true);
+  expect(new CourseHarness({ settings: { idRecoveryTimeout: 200 } }).node.isSettled).toBe(true);
 });
 
 test('a restarted node continues from the highest rumor ID that its peers have seen', () => {
-  const node = recoveringNode().receive(a, vector('Me', 4));
+  const node = recoveringNode().receive(a, courseVector('Me', 4));
   expect(node.node.isSettled).toBe(false);
-  node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'y'), rumor('Me', 3, 'z')).receive(a, vector('Me', 4));
+  node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'y'), rumor('Me', 3, 'z')).receive(a, courseVector('Me', 4));
   expect(node.wait(200).node.isSettled).toBe(true);
   expect(node.publish('new').log.at(-1)).toBe('Me 4 new');
 });
 
 test('a restarted node republishes a new message if a peer has higher rumor IDs from before the restart', () => {
-  const node = new NodeHarness({ peers: [a], settings: { coin: 0 } }).publish('mine');
+  const node = new CourseHarness({ peers: [a], settings: { coin: 0 } }).publish('mine');
   node.takeSent();
-  node.receive(a, vector('Me', 4));
+  node.receive(a, courseVector('Me', 4));
   node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'y'), rumor('Me', 3, 'z'));
   expect(node.takeEvents('collision')).toHaveLength(1);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 z', 'Me 4 mine']);
@@ -48,18 +48,18 @@ test('a restarted node republishes a new message whose ID was used before the re
 
 test('a restarted node republishes a message whose ID was already used, even if the first peer to reply lacks the old message', () => {
   const node = recoveringNode()
-    .receive(a, vector('Me', 2), rumor('Me', 1, 'x'))
-    .receive(a, vector('Me', 2))
+    .receive(a, courseVector('Me', 2), rumor('Me', 1, 'x'))
+    .receive(a, courseVector('Me', 2))
     .publish('mine');
   node
-    .receive(a, vector('Me', 2))
+    .receive(a, courseVector('Me', 2))
     .receive(peer(2), rumor('Me', 2, 'last'))
     .wait(1_000);
   expect(node.log).toEqual(['Me 1 x', 'Me 2 mine', 'Me 3 mine']);
 });
 
 test('a restarted node does not republish an old message that replaced a route rumor', () => {
-  const node = new NodeHarness({
+  const node = new CourseHarness({
     peers: [a],
     settings: { idRecoveryTimeout: 200, coin: 0, routeRumorInterval: 60_000 },
   })
@@ -81,43 +81,43 @@ test('a restarted node does not republish an old message whose ID lies between t
 test('a peer cannot stop a restarted node from republishing a message by advertising rumors that it never sends', () => {
   const node = recoveringNode().wait(200).publish('mine');
   for (let i = 0; i < 100; i++)
-    node.receive(a, vector('Me', 2 ** 32 - 1), rumor('Me', 1, 'x'), rumor('Me', 2, 'y')).wait(100);
+    node.receive(a, courseVector('Me', 2 ** 32 - 1), rumor('Me', 1, 'x'), rumor('Me', 2, 'y')).wait(100);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 mine']);
 });
 
 test('a restarted node republishes a message at most once, even after repeated ID collisions', () => {
   const node = recoveringNode().wait(200).publish('mine');
-  for (let id = 1; id < 50; id++) node.receive(a, vector('Me', id + 1), rumor('Me', id, 'x')).wait(300);
+  for (let id = 1; id < 50; id++) node.receive(a, courseVector('Me', id + 1), rumor('Me', id, 'x')).wait(300);
   expect(node.log.filter((entry) => entry.endsWith(' mine'))).toHaveLength(2);
 });
 
 test("a rumor forged in a node's name does not make the node republish a message long after startup", () => {
-  const node = recoveringNode().receive(a, vector()).wait(10_000).publish('mine');
+  const node = recoveringNode().receive(a, courseVector()).wait(10_000).publish('mine');
   node.receive(a, rumor('Me', 2, 'forged')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 forged']);
   expect(node.publish('next').log.at(-1)).toBe('Me 3 next');
 });
 
 test("a rumor forged in a node's name does not make the node republish once a configured peer has confirmed that no IDs were in use", () => {
-  const node = recoveringNode().wait(200).publish('mine').receive(a, vector());
+  const node = recoveringNode().wait(200).publish('mine').receive(a, courseVector());
   node.receive(a, rumor('Me', 2, 'forged')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 forged']);
 });
 
 test('a restarted node does not accept an empty Status packet from a discovered peer as proof that its rumor IDs are unused', () => {
-  const node = recoveringNode().wait(200).publish('mine').receive(peer(9), vector());
+  const node = recoveringNode().wait(200).publish('mine').receive(peer(9), courseVector());
   node.receive(a, rumor('Me', 1, 'x')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 mine']);
 });
 
 test('a rumor with a known ID and a different payload is dropped with reason collision', () => {
-  const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 1, 'y'));
+  const node = new CourseHarness().receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 1, 'y'));
   expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'collision', from: a }]);
 });
 
 test('a peer cannot prevent a node from publishing by advertising rumors that it never sends', () => {
   const node = recoveringNode();
-  for (let i = 0; i < 100; i++) node.receive(a, vector('Me', 2 ** 32 - 1)).wait(100);
+  for (let i = 0; i < 100; i++) node.receive(a, courseVector('Me', 2 ** 32 - 1)).wait(100);
   expect(node.node.isSettled).toBe(true);
   expect(node.publish('x').log).toEqual(['Me 1 x']);
 });
@@ -128,7 +128,7 @@ describe('a restarted node whose earlier rumors return slowly', () => {
   /** Delivers one earlier rumor every three seconds, so that the recovery takes a minute. */
   function returnRumors(node: NodeHarness, firstId: number, beforeEach?: () => void): NodeHarness {
     for (let id = firstId; id <= COUNT; id++) {
-      node.receive(a, vector('Me', COUNT + 1)).wait(3_000);
+      node.receive(a, courseVector('Me', COUNT + 1)).wait(3_000);
       beforeEach?.();
       node.receive(a, rumor('Me', id, 'earlier'));
     }
@@ -149,7 +149,7 @@ describe('a restarted node whose earlier rumors return slowly', () => {
 
   test('republishes a message that it published after the recovery had stalled', () => {
     const node = recoveringNode()
-      .receive(a, vector('Me', COUNT + 1))
+      .receive(a, courseVector('Me', COUNT + 1))
       .wait(10_000)
       .publish('mine');
     expect(returnRumors(node, 2).log.at(-1)).toBe(`Me ${COUNT + 1} mine`);
@@ -160,7 +160,7 @@ describe('a restarted node whose earlier rumors return slowly', () => {
       .receive(a, rumor('Me', 1, 'earlier'))
       .wait(2_000);
     expect(node.node.isSettled).toBe(false);
-    expect(node.receive(a, vector('Me', 2)).node.isSettled).toBe(true);
+    expect(node.receive(a, courseVector('Me', 2)).node.isSettled).toBe(true);
   });
 
   test('reports no name conflict', () => {
@@ -169,7 +169,8 @@ describe('a restarted node whose earlier rumors return slowly', () => {
 
   test('stops waiting if a running node with the same name stays ahead', () => {
     const node = recoveringNode();
-    for (let id = 1; id <= 100; id++) node.receive(a, vector('Me', id + 5), rumor('Me', id, 'not mine')).wait(100);
+    for (let id = 1; id <= 100; id++)
+      node.receive(a, courseVector('Me', id + 5), rumor('Me', id, 'not mine')).wait(100);
     expect(node.node.isSettled).toBe(true);
   });
 });
@@ -178,19 +179,19 @@ describe('name conflict detection', () => {
   const hasNameConflict = (node: NodeHarness) => node.takeEvents('name-conflict').length > 0;
 
   test("a node reports a name conflict if it receives another node's rumor under its own name long after first hearing from a peer", () => {
-    const node = recoveringNode().receive(a, vector()).publish('mine').wait(3_000);
+    const node = recoveringNode().receive(a, courseVector()).publish('mine').wait(3_000);
     expect(hasNameConflict(node.receive(a, rumor('Me', 2, 'not mine')))).toBe(true);
     expect(hasNameConflict(node.receive(a, rumor('Me', 1, 'not mine either')))).toBe(true);
   });
 
   test('a node reports no name conflict for rumors under its own name that arrive soon after it first hears from a peer', () => {
-    const node = recoveringNode().wait(60_000).publish('mine').receive(a, vector('Me', 21));
+    const node = recoveringNode().wait(60_000).publish('mine').receive(a, courseVector('Me', 21));
     for (let id = 1; id <= 20; id++) node.wait(1_000).receive(a, rumor('Me', id, 'earlier'));
     expect(hasNameConflict(node)).toBe(false);
   });
 
   test('a node reports a name conflict if unknown rumors under its own name keep arriving for more than 30 s', () => {
-    const node = recoveringNode().receive(a, vector()).publish('mine');
+    const node = recoveringNode().receive(a, courseVector()).publish('mine');
     for (let id = 2; id <= 40; id++) node.wait(1_000).receive(a, rumor('Me', id, 'not mine'));
     expect(hasNameConflict(node)).toBe(true);
   });

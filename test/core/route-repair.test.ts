@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Capability,
   dataReply,
   dataRequest,
   LISTED_ORIGINS,
@@ -16,18 +15,36 @@ import {
   status,
 } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
-import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
+import {
+  CourseHarness,
+  courseVector,
+  DEFAULT_CAPABILITIES,
+  dropsOf,
+  NodeHarness,
+  peer,
+  rumorFrom,
+} from './node-harness.js';
 
-const [a, b, course, outsider] = [peer(1), peer(2), peer(3), peer(4)];
-const SUPPORT = status([], LISTED_ORIGINS, Capability.bundles | Capability.routes);
+const [a, b, c, outsider] = [peer(1), peer(2), peer(3), peer(4)];
+const SUPPORT = status([], LISTED_ORIGINS, DEFAULT_CAPABILITIES);
 const HASH = new Uint8Array(32);
 
-/** Returns a node with two Peerster neighbors and one course neighbor, which lead to Ann, Bob and Cid. */
-function relay(settings: NodeHarnessOptions['settings'] = {}): NodeHarness {
-  return new NodeHarness({ peers: [a, b, course], settings: { extensions: 1, ...settings } })
+/** Returns a node with three neighbors, which lead to Ann, Bob and Cid. */
+function relay(): NodeHarness {
+  return new NodeHarness({ peers: [a, b, c] })
+    .receive(a, rumorFrom('Ann', 1, 'x'))
+    .receive(b, rumorFrom('Bob', 1, 'x'))
+    .receive(c, rumorFrom('Cid', 1, 'x'))
+    .wait(60_000)
+    .clear();
+}
+
+/** Like `relay`, but in the course mode. The neighbor `c` is a course node, and the others are Peerster nodes. */
+function courseRelay(): NodeHarness {
+  return new CourseHarness({ peers: [a, b, c], settings: { extensions: true } })
     .receive(a, SUPPORT, rumor('Ann', 1, 'x'))
     .receive(b, SUPPORT, rumor('Bob', 1, 'x'))
-    .receive(course, vector(), rumor('Cid', 1, 'x'))
+    .receive(c, courseVector(), rumor('Cid', 1, 'x'))
     .wait(60_000)
     .clear();
 }
@@ -72,22 +89,22 @@ describe('relaying packets', () => {
   });
 
   test('a course node receives a retransmitted private message once, without extension fields', () => {
-    const sent = relay().receive(a, tracked('Cid', 1), tracked('Cid', 2)).takeSent();
-    expect(sent.filter(({ to }) => to === course).map(({ packet }) => packet)).toStrictEqual([
+    const sent = courseRelay().receive(a, tracked('Cid', 1), tracked('Cid', 2)).takeSent();
+    expect(sent.filter(({ to }) => to === c).map(({ packet }) => packet)).toStrictEqual([
       privateMessage('Ann', 0, 'hi', 'Cid', 4),
     ]);
     expect(sent.filter(({ to }) => to === a).map(({ packet }) => packet)).toEqual([routeAck(1, 0), routeAck(2, 0)]);
   });
 
   test("a discovered path does not change the relay's own route, and course nodes see no requests", () => {
-    const node = relay()
+    const node = courseRelay()
       .receive(a, routeRequest(9, 'Cid', 5))
       .receive(b, routeReply(9));
     expect(node.takeSent()).toEqual([
       { packet: routeRequest(9, 'Cid', 4), to: b },
       { packet: routeReply(9), to: a },
     ]);
-    expect(node.node.routes.nextHop('Cid')).toBe(course);
+    expect(node.node.routes.nextHop('Cid')).toBe(c);
     expect(node.receive(a, tracked('Cid', 1, 5, 9)).takeSent()).toMatchObject([
       { packet: tracked('Cid', 1, 4, 9), to: b },
     ]);
@@ -96,21 +113,21 @@ describe('relaying packets', () => {
 
 describe('holding packets', () => {
   test('a node among course nodes sends no capability query for a packet that it cannot forward', () => {
-    const node = new NodeHarness({ peers: [course, a], settings: { extensions: 1 } }).wait(60_000).clear();
-    node.receive(course, privateMessage('Cid', 0, 'hi', 'Absent', 5)).wait(10_000);
+    const node = new CourseHarness({ peers: [c, a], settings: { extensions: 1 } }).wait(60_000).clear();
+    node.receive(c, privateMessage('Cid', 0, 'hi', 'Absent', 5)).wait(10_000);
     expect(node.takeSent()).toEqual([]);
   });
 
   test('a packet that leaves no room for a route header is forwarded as it is and starts no discovery', () => {
     const withText = (length: number) => privateMessage('Cid', 0, 'x'.repeat(length), 'Bob', 5);
     const packet = withText(60_000 + LIMITS.datagramBytes - encodedSize(withText(60_000)));
-    const sent = relay().receive(course, packet).wait(10_000).takeSent();
+    const sent = courseRelay().receive(c, packet).wait(10_000).takeSent();
     expect(sent.map((each) => [encodedSize(each.packet), each.to])).toEqual([[LIMITS.datagramBytes, b]]);
   });
 
   test('a data reply without a route is held, with its own copy of the block, until a route is found', () => {
     const data = new Uint8Array([1]);
-    const node = relay().receive(course, dataReply('Cid', 'Eve', 5, HASH, data));
+    const node = courseRelay().receive(c, dataReply('Cid', 'Eve', 5, HASH, data));
     data[0] = 2;
     node.receive(b, routeReply(node.takePackets('routeRequest')[0]?.packet.id as number));
     expect(node.takePackets('dataReply').map(({ packet, to }) => [packet.data[0], to])).toEqual([[1, b]]);
@@ -118,7 +135,7 @@ describe('holding packets', () => {
 
   test('one data request per timeout asks for an acknowledgment, and a missing one starts a discovery', () => {
     const request = dataRequest('Cid', 'Bob', 5, HASH);
-    const node = relay().receive(course, request, request, request);
+    const node = courseRelay().receive(c, request, request, request);
     expect(node.takePackets('dataRequest').map(({ packet }) => packet.route !== undefined)).toEqual([
       true,
       false,
@@ -157,11 +174,10 @@ describe('holding packets', () => {
 describe('route repair limits', () => {
   test('remote packets fill at most half of the hold buffer and of the discoveries', () => {
     const node = relay();
-    for (let at = 0; at < LIMITS.heldPackets; at++) node.receive(course, privateMessage('Cid', 0, 'hi', 'Eve', 5));
+    for (let at = 0; at < LIMITS.heldPackets; at++) node.receive(c, privateMessage('Cid', 0, 'hi', 'Eve', 5));
     expect(dropsOf(node)).toHaveLength(LIMITS.heldPackets / 2);
     node.wait(10_000).clear();
-    for (let at = 0; at < LIMITS.routeDiscoveries; at++)
-      node.receive(course, privateMessage('Cid', 0, 'hi', `${at}`, 5));
+    for (let at = 0; at < LIMITS.routeDiscoveries; at++) node.receive(c, privateMessage('Cid', 0, 'hi', `${at}`, 5));
     expect(node.takeEvents('route-repair')).toHaveLength(LIMITS.routeDiscoveries / 2);
   });
 
@@ -169,20 +185,20 @@ describe('route repair limits', () => {
     ['a validated peer', a, 2 * LIMITS.routeRequestRate],
     ['unvalidated peers', outsider, LIMITS.unvalidatedRouteRequestRate],
   ])('route requests from %s are rate-limited', (_, from, allowed) => {
-    const node = relay({ amplificationLimit: 3 });
+    const node = relay();
     for (let id = 1; id <= 1_000; id++) node.receive(from, routeRequest(id, 'Eve', 5));
     expect(node.takePackets('routeRequest').filter(({ to }) => to === b)).toHaveLength(allowed);
   });
 
   test('spoofed peers cannot use up the flood rate that validated peers need', () => {
-    const node = relay({ amplificationLimit: 3 });
+    const node = relay();
     for (let at = 0; at < LIMITS.discoveredPeers; at++) node.receive(peer(10_000 + at), routeAck(1, 0));
     for (let id = 1; id <= 20; id++) node.receive(a, routeRequest(id, 'Eve', 5));
     expect(node.takePackets('routeRequest').filter(({ to }) => to === b)).toHaveLength(20);
   });
 
   test('a packet from an unvalidated peer is neither held nor starts a discovery', () => {
-    const node = relay({ amplificationLimit: 3 }).receive(outsider, privateMessage('Eve', 0, 'hi', 'Absent', 5));
+    const node = relay().receive(outsider, privateMessage('Eve', 0, 'hi', 'Absent', 5));
     expect(node.takeSent()).toEqual([]);
     expect(dropsOf(node)).toEqual(['no-route']);
   });
@@ -190,7 +206,10 @@ describe('route repair limits', () => {
 
 describe('neighbor names', () => {
   test('routes follow a neighbor to the address from which it last sent a packet', () => {
-    const node = relay().receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT }).wait(1);
+    const node = relay()
+      .meet(outsider)
+      .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
+      .wait(1);
     expect(
       node
         .receive(outsider, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
@@ -200,19 +219,17 @@ describe('neighbor names', () => {
   });
 
   test('routes stop following a neighbor once nodes without names have taken over both addresses', () => {
-    const node = relay()
+    const node = courseRelay()
       .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
       .receive(outsider, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
-      .receive(a, vector())
+      .receive(a, courseVector())
       .wait(1)
-      .receive(outsider, vector());
+      .receive(outsider, courseVector());
     expect(node.node.routes.nextHop('Ann')).toBe(a);
   });
 
   test('a name from an unvalidated peer is ignored', () => {
-    const node = relay({ amplificationLimit: 3 })
-      .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
-      .wait(1);
+    const node = relay().receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT }).wait(1);
     expect(
       node
         .receive(outsider, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
@@ -221,7 +238,7 @@ describe('neighbor names', () => {
   });
 
   test('a node states its name only to Peerster nodes, and only until the names are known', () => {
-    const node = relay();
+    const node = courseRelay();
     const nameSentTo = (to: typeof a, id: number) =>
       node
         .clear()
@@ -229,7 +246,7 @@ describe('neighbor names', () => {
         .wait(10)
         .takeSent()
         .flatMap((each) => (each.to === to && each.packet.kind === 'introduction' ? [each.packet.name] : []))[0];
-    expect([nameSentTo(course, 1), nameSentTo(a, 2)]).toEqual([undefined, 'Me']);
+    expect([nameSentTo(c, 1), nameSentTo(a, 2)]).toEqual([undefined, 'Me']);
     node.receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT });
     expect(nameSentTo(a, 3)).toBeUndefined();
   });

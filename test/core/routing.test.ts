@@ -12,7 +12,16 @@ import {
   searchRequest,
 } from '../../src/core/protocol/packet.js';
 import { textOf } from '../support/messages.js';
-import { NodeHarness, peer, vector } from './node-harness.js';
+import {
+  CourseHarness,
+  courseVector,
+  MODES,
+  NodeHarness,
+  peer,
+  routeRumorFrom,
+  rumorFrom,
+  vector,
+} from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 const routes = (harness: NodeHarness) =>
@@ -20,55 +29,66 @@ const routes = (harness: NodeHarness) =>
 
 describe('RoutingTable', () => {
   test("the next hop is the neighbor that delivered the origin's newest message or route rumor", () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
+    const node = new NodeHarness().receive(a, rumorFrom('Ann', 1, 'x'));
     expect(routes(node)).toEqual([['Ann', a, 1]]);
-    expect(routes(node.receive(b, routeRumor('Ann', 2)))).toEqual([['Ann', b, 2]]);
+    expect(routes(node.receive(b, routeRumorFrom('Ann', 2)))).toEqual([['Ann', b, 2]]);
   });
 
   test('a duplicate or older rumor from another neighbor does not change the route', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'));
-    expect(routes(node.receive(b, rumor('Ann', 2, 'y'), rumor('Ann', 1, 'x')))).toEqual([['Ann', a, 2]]);
+    const node = new NodeHarness().receive(a, rumorFrom('Ann', 1, 'x'), rumorFrom('Ann', 2, 'y'));
+    expect(routes(node.receive(b, rumorFrom('Ann', 2, 'y'), rumorFrom('Ann', 1, 'x')))).toEqual([['Ann', a, 2]]);
   });
 
   test('an out-of-order rumor updates the route to its origin only after the earlier rumors have arrived', () => {
     const node = new NodeHarness()
-      .receive(a, rumor('Ann', 1, 'x'))
-      .receive(b, rumor('Ann', 3, 'z'), rumor('Ann', 1_000, 'forged'));
+      .receive(a, rumorFrom('Ann', 1, 'x'))
+      .receive(b, rumorFrom('Ann', 3, 'z'), rumorFrom('Ann', 1_000, 'forged'));
     expect(routes(node)).toEqual([['Ann', a, 1]]);
     node.takeEvents();
-    expect(routes(node.receive(a, rumor('Ann', 2, 'y')))).toEqual([['Ann', b, 3]]);
+    expect(routes(node.receive(a, rumorFrom('Ann', 2, 'y')))).toEqual([['Ann', b, 3]]);
     expect(node.takeEvents('route').map(({ rumor: { id } }) => id)).toEqual([2, 3]);
     expect(node.log).toHaveLength(3);
   });
 
   test('a rejected rumor does not change the route', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
-    expect(routes(node.receive(b, rumor('Ann', 5_000, 'far'), rumor('Ann', 1, 'other')))).toEqual([['Ann', a, 1]]);
+    const node = new NodeHarness().receive(a, rumorFrom('Ann', 1, 'x'));
+    expect(routes(node.receive(b, rumorFrom('Ann', 5_000, 'far'), rumorFrom('Ann', 1, 'other')))).toEqual([
+      ['Ann', a, 1],
+    ]);
   });
 
   test('a node never adds a route to itself', () => {
     expect(
-      routes(new NodeHarness({ name: 'Me' }).publish('x').receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'old life'))),
+      routes(
+        new NodeHarness({ name: 'Me' })
+          .publish('x')
+          .receive(a, rumorFrom('Me', 1, 'x'), rumorFrom('Me', 2, 'old life')),
+      ),
     ).toEqual([]);
   });
 
   test('a route through a removed peer is unusable until the peer is rediscovered', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
+    const node = new NodeHarness().receive(a, rumorFrom('Ann', 1, 'x'));
     node.node.removePeer(a);
     expect(routes(node)).toEqual([]);
     expect(node.node.routes.nextHop('Ann')).toBeUndefined();
     expect(node.receive(a, vector()).node.routes.nextHop('Ann')).toBe(a);
   });
 
-  test('a new rumor causes one route event, which is emitted after the rumor event and before the mongering event', () => {
-    const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Ann', 1, 'x'));
-    expect(node.takeEvents('rumor', 'route', 'mongering').map(({ kind }) => kind)).toEqual([
-      'rumor',
-      'route',
-      'mongering',
-      'rumor',
-    ]);
-  });
+  test.each(MODES)(
+    'a new rumor causes one route event, which is emitted after the rumor event and before the mongering event ($name mode)',
+    ({ Harness, rumorFrom }) => {
+      const node = new Harness({ peers: [a, b] })
+        .receive(a, rumorFrom('Ann', 1, 'x'))
+        .receive(b, rumorFrom('Ann', 1, 'x'));
+      expect(node.takeEvents('rumor', 'route', 'mongering').map(({ kind }) => kind)).toEqual([
+        'rumor',
+        'route',
+        'mongering',
+        'rumor',
+      ]);
+    },
+  );
 });
 
 describe('routes learned from packets other than rumors', () => {
@@ -96,7 +116,7 @@ describe('routes learned from packets other than rumors', () => {
   });
 
   test('a route learned from a rumor takes precedence over a route learned from a search request', () => {
-    const node = new NodeHarness().receive(a, request).receive(b, routeRumor('Ann', 1));
+    const node = new NodeHarness().receive(a, request).receive(b, routeRumorFrom('Ann', 1));
     expect(routes(node.wait(60_000).receive(c, request))).toEqual([['Ann', b, 1]]);
   });
 
@@ -122,7 +142,8 @@ describe('routes learned from packets other than rumors', () => {
 });
 
 describe('route rumors from the reference implementation', () => {
-  const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), dialect: 'reference' });
+  const withReferencePeer = () =>
+    new CourseHarness({ peers: [a, b] }).receive(a, { ...courseVector(), dialect: 'reference' });
 
   test('a route rumor from the reference implementation creates a route to an unknown origin', () => {
     expect(routes(withReferencePeer().receive(a, routeRumor('Ref', 1)))).toEqual([['Ref', a, 1]]);
@@ -138,7 +159,7 @@ describe('route rumors from the reference implementation', () => {
 
   test('a duplicate or outdated route rumor from the reference implementation does not change the route', () => {
     const node = withReferencePeer()
-      .receive(b, { ...vector(), dialect: 'reference' })
+      .receive(b, { ...courseVector(), dialect: 'reference' })
       .receive(a, routeRumor('Ref', 1));
     expect(routes(node.receive(b, routeRumor('Ref', 1)))).toEqual([['Ref', a, 1]]);
     expect(routes(node.receive(a, rumor('Ref', 1, 'x')).receive(b, routeRumor('Ref', 1)))).toEqual([['Ref', a, 1]]);
@@ -157,29 +178,34 @@ describe('publishing route rumors', () => {
   test('route rumors are disabled by default, so the first message has ID 1', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, vector()).wait(100_000);
     expect(own(node)).toEqual([]);
-    expect(node.publish('x').node.nextId('Me')).toBe(2);
+    expect(node.publish('x').nextId('Me')).toBe(2);
   });
 
   test('a node publishes a route rumor with ID 1 at startup, even without peers, and does not log it', () => {
     const node = new NodeHarness({ settings: { routeRumorInterval: 5_000 } });
-    expect(node.node.nextId('Me')).toBe(2);
+    expect(node.nextId('Me')).toBe(2);
     expect(node.publish('x').log).toEqual(['Me 2 x']);
   });
 
-  test('periodic route rumors start one interval after the first packet from a peer', () => {
-    const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, coin: 0 } }).wait(20_000);
+  test('in the course mode, periodic route rumors start one interval after the first packet from a peer', () => {
+    const node = new CourseHarness({ peers: [a], settings: { routeRumorInterval: 5_000, coin: 0 } }).wait(20_000);
     expect(node.node.nextId('Me')).toBe(2);
-    node.receive(a, vector('Me', 2)).wait(1_000).receive(b, vector('Me', 2));
+    node.receive(a, courseVector('Me', 2)).wait(1_000).receive(b, courseVector('Me', 2));
     expect(node.wait(3_999).node.nextId('Me')).toBe(2);
     expect(node.wait(1).node.nextId('Me')).toBe(3);
     expect(node.wait(4_999).node.nextId('Me')).toBe(3);
     expect(node.wait(1).node.nextId('Me')).toBe(4);
   });
 
-  test('a restarted node publishes its first route rumor only after learning which IDs it used before, and picks a higher ID', () => {
-    const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
+  test('a node publishes a route rumor in every interval', () => {
+    const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000 } });
+    expect([4_999, 1, 4_999, 1].map((ms) => node.wait(ms).nextId('Me'))).toEqual([2, 3, 3, 4]);
+  });
+
+  test('in the course mode, a restarted node publishes its first route rumor only after learning which IDs it used before, and picks a higher ID', () => {
+    const node = new CourseHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
-    node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), routeRumor('Me', 2));
+    node.receive(a, courseVector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), routeRumor('Me', 2));
     node.wait(500);
     expect(node.node.isSettled).toBe(true);
     expect(node.node.nextId('Me')).toBe(4);
@@ -192,7 +218,7 @@ describe('publishing route rumors', () => {
 
   test('route rumors take up no space in the log', () => {
     const node = new NodeHarness({ settings: { routeRumorInterval: 10 } }).receive(a, vector()).wait(100_000);
-    expect(node.node.nextId('Me')).toBe(10_002);
+    expect(node.nextId('Me')).toBe(10_002);
     expect(node.node.log.end).toBe(0);
   });
 });

@@ -5,11 +5,10 @@ import type { NodeComponents } from '../../src/core/delivery/components.js';
 import type { SendCause } from '../../src/core/delivery/link/cursor.js';
 import { RumorQueue } from '../../src/core/delivery/link/rumor-queue.js';
 import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
-import { rumor } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import type { Origin } from '../../src/core/rumors/origin.js';
 import type { RumorStore } from '../../src/core/rumors/rumor-store.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { NodeHarness, originOf, peer, rumorFrom } from './node-harness.js';
 
 const a = peer(1);
 
@@ -18,19 +17,19 @@ function openQueue(counts: Record<string, number>) {
   const harness = new NodeHarness({ peers: [a] });
   const { context } = harness.node;
   const rumors = harness.node.rumors as RumorStore;
-  const append = (name: string) => harness.receive(a, rumor(name, rumors.nextIdOf(name), 'x'.repeat(200)));
-  const originOf = (name: string) => rumors.find(name) as Origin;
+  const append = (name: string) => harness.receive(a, rumorFrom(name, harness.nextId(name), 'x'.repeat(200)));
+  const find = (name: string) => rumors.find(originOf(name)) as Origin;
   for (let id = 1; id <= Math.max(...Object.values(counts)); id++)
     for (const [name, count] of Object.entries(counts)) if (id <= count) append(name);
   const queue = new RumorQueue(
     { rumors, context, settings: DEFAULT_SETTINGS } as unknown as NodeComponents,
     DEFAULT_SETTINGS,
   );
-  for (const [name, count] of Object.entries(counts)) queue.add(originOf(name), 1, count + 1, 'repair');
+  for (const [name, count] of Object.entries(counts)) queue.add(find(name), 1, count + 1, 'repair');
   /** Queues a new message, and returns whether its origin has a cursor with the priority of new rumors. */
   const addMessage = (name: string, cause: SendCause): boolean => {
     append(name);
-    const origin = originOf(name);
+    const origin = find(name);
     queue.add(origin, 1, origin.nextId, cause);
     queue.plan(INITIAL_WINDOW_BYTES);
     return queue.cursors.get(origin)?.isBackground === false;

@@ -2,13 +2,11 @@
 
 import { describe, expect, test, vi } from 'vitest';
 import { Delivery } from '../../src/core/delivery/delivery.js';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { strategyFactoryFromFunction } from '../../src/core/dissemination/custom-strategy.js';
 import { createContent, NO_ATTRIBUTES } from '../../src/core/protocol/content.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { clusterMode } from '../../src/core/protocol/node-mode.js';
 import { type Rumor, routeRumor, rumor, treeStatus } from '../../src/core/protocol/packet.js';
-import { NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
+import { MODES, NodeHarness, peer, type TestMode } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
@@ -22,20 +20,22 @@ function withRequestId(id: number, requestId: string): Rumor {
 
 describe('receiving a bundle', () => {
   const badTopic = createContent('x', { ...NO_ATTRIBUTES, topic: '\n' });
+  const EVENT_KINDS = ['rumor', 'route', 'released', 'dropped', 'mongering'] as const;
   const longId = 'r'.repeat(LIMITS.requestIdLength + 1);
 
   /** Returns everything that a node does with a bundle, after it has received `Ann 1` and buffered `Ann 7`. */
-  function outcomeOf(rumors: readonly Rumor[], isBundled: boolean, options: NodeHarnessOptions) {
-    const harness = new NodeHarness({ peers: [a, b], ...options }).receive(b, ...messages('Ann', 1, 7)).clear();
+  function outcomeOf(rumors: readonly Rumor[], isBundled: boolean, { Harness }: TestMode) {
+    const harness = new Harness({ peers: [a, b] }).receive(b, ...messages('Ann', 1, 7)).clear();
     if (isBundled) harness.run((node) => node.receiveBundle(rumors, a, 100));
     else harness.receive(a, ...rumors);
-    const events = (['rumor', 'route', 'released', 'dropped', 'mongering'] as const).map((kind) =>
-      harness.takeEvents(kind),
-    );
-    return { log: harness.log, routes: harness.node.routes.list(), sent: harness.takeSent(), events };
+    const all = harness.takeEvents(...EVENT_KINDS);
+    const events = EVENT_KINDS.map((kind) => all.filter((event) => event.kind === kind));
+    // Tree entries differ by design, because a run counts as one observation of the tree's quality.
+    const sent = harness.takeSent().filter(({ packet }) => packet.kind !== 'tree');
+    return { log: harness.log, routes: harness.node.routes.list(), sent, events };
   }
 
-  describe.each([{}, { mode: clusterMode('c'), settings: { originExpiry: 0 } }])('with options %j', (options) => {
+  describe.each(MODES)('in the $name mode', (mode) => {
     test.each([
       ['consecutive rumors', messages('Ann', 2, 3, 4)],
       ['a duplicate and a gap', messages('Ann', 1, 2, 3, 3, 5, 6)],
@@ -46,7 +46,7 @@ describe('receiving a bundle', () => {
       ['a binary payload', [...messages('Ann', 2), rumor('Ann', 3, createContent(Uint8Array.of(1)))]],
       ['an invalid request ID', [withRequestId(2, 'r'), withRequestId(3, longId), withRequestId(4, 'r')]],
     ])('a bundle with %s has the same outcome as separate packets', (_what, rumors) => {
-      expect(outcomeOf(rumors, true, options)).toEqual(outcomeOf(rumors, false, options));
+      expect(outcomeOf(rumors, true, mode)).toEqual(outcomeOf(rumors, false, mode));
     });
   });
 
@@ -58,9 +58,8 @@ describe('receiving a bundle', () => {
   });
 
   test('the tree strategy offers a run to a child once', () => {
-    const options = { peers: [a, b], strategy: BUILT_IN_STRATEGIES.tree, settings: { extensions: 1 } };
     const entry = { origin: 'Ann', nextId: 2, age: 0, hops: 0 };
-    const harness = new NodeHarness(options)
+    const harness = new NodeHarness({ peers: [a, b] })
       .receive(a, treeStatus([]), ...messages('Ann', 1))
       .receive(b, treeStatus([{ ...entry, isWanted: true }]))
       .clear();
@@ -74,7 +73,7 @@ describe('receiving a bundle', () => {
 
 describe('publishing a batch', () => {
   test('the messages of a batch get consecutive IDs and request indexes', () => {
-    const harness = new NodeHarness({ peers: [a], mode: clusterMode('c') });
+    const harness = new NodeHarness({ peers: [a] });
     const contents = ['x', 'y', 'z'].map((text) => createContent(text));
     expect(harness.run((node) => node.publishBatch(contents, { requestId: 'r', index: 5 }))).toBe(2);
     expect(harness.takeRumors().map(({ rumor: { id, cluster } }) => [id, cluster?.requestIndex])).toEqual([

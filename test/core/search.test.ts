@@ -3,10 +3,10 @@
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { rumor, searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
+import { searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { nativeSha256 } from '../support/bytes.js';
-import { dropsOf, NodeHarness, peer } from './node-harness.js';
+import { dropsOf, NodeHarness, peer, rumorFrom } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const hash = (digits: string) => digits.repeat(32);
@@ -183,7 +183,7 @@ describe('search replies', () => {
   });
 
   test('a search reply for another node is forwarded with a decremented hop limit', () => {
-    const node = new NodeHarness().receive(b, rumor('Bob', 1, 'x')).clear();
+    const node = new NodeHarness().receive(b, rumorFrom('Bob', 1, 'x')).clear();
     const other = searchReply('Ann', 'Bob', 4, [searchResult('f', bytesOf(X), [1], 1)]);
     expect(node.receive(a, other).takeSent()).toEqual([{ packet: { ...other, hopLimit: 3 }, to: b }]);
   });
@@ -274,7 +274,7 @@ describe('forwarding search requests', () => {
   test('a node does not forward a search request to an unvalidated peer if that would exceed the anti-amplification limit', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { amplificationLimit: 1 } }).receive(
       c,
-      rumor('Carl', 1, 'x'),
+      rumorFrom('Carl', 1, 'x'),
     );
     node.takeSent();
     expect(

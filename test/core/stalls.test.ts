@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { STALL_TIMEOUT_MS, type Stall } from '../../src/core/delivery/stall-detector.js';
-import { historyPacket, type Packet, rumor, STANDARD_CAPABILITIES } from '../../src/core/protocol/packet.js';
+import { historyPacket, type Packet, STANDARD_CAPABILITIES } from '../../src/core/protocol/packet.js';
 import { StallLogger } from '../../src/node/logging/stall-logger.js';
-import { NodeHarness, peer, vector } from './node-harness.js';
+import { CourseHarness, NodeHarness, originOf, peer, rumorFrom, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 const SECONDS = STALL_TIMEOUT_MS / 1_000;
@@ -22,14 +22,14 @@ describe('stalled replication', () => {
     const harness = repeat(new NodeHarness({ peers: [a] }), SECONDS - 1, () => [vector('Ann', 4)]);
     expect(harness.node.listStalls()).toEqual([]);
     expect(repeat(harness, 2, () => [vector('Ann', 4)]).node.listStalls()).toEqual([
-      { origin: 'Ann', peer: a, nextId: 1, peerNextId: 4, since: 0, cause: 'not-received' },
+      { origin: originOf('Ann'), peer: a, nextId: 1, peerNextId: 4, since: 0, cause: 'not-received' },
     ]);
   });
 
   test('a stall ends with progress from any peer, with the loss of the lead, and with the removal of the peer', () => {
     expect(
       stalled()
-        .receive(b, rumor('Ann', 1, 'x'))
+        .receive(b, rumorFrom('Ann', 1, 'x'))
         .node.listStalls(),
     ).toEqual([]);
     expect(stalled().receive(a, vector('Ann', 1)).node.listStalls()).toEqual([]);
@@ -40,28 +40,28 @@ describe('stalled replication', () => {
   test('later rumors and traffic from other origins do not hide a stall', () => {
     const harness = repeat(new NodeHarness({ peers: [a] }), SECONDS + 1, (second) => [
       vector('Ann', second + 3, 'Bob', second + 2),
-      rumor('Ann', second + 2, 'x'),
-      rumor('Bob', second + 1, 'x'),
+      rumorFrom('Ann', second + 2, 'x'),
+      rumorFrom('Bob', second + 1, 'x'),
     ]);
-    expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', nextId: 1 }]);
+    expect(harness.node.listStalls()).toMatchObject([{ origin: originOf('Ann'), nextId: 1 }]);
   });
 
   test('an origin that waits behind a slow catch-up is not stalled', () => {
     const harness = repeat(new NodeHarness({ peers: [a] }), 3 * SECONDS, (second) => [
       vector('Ann', 1_000, 'Bob', 2),
-      rumor('Ann', second + 1, 'x'),
+      rumorFrom('Ann', second + 1, 'x'),
     ]);
     expect(harness.node.listStalls()).toEqual([]);
   });
 
   test('a peer that was ahead is reported as the cause when it becomes unreachable', () => {
     const harness = new NodeHarness({ peers: [a] }).receive(a, vector('Ann', 4)).publish('x').wait(STALL_TIMEOUT_MS);
-    expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', cause: 'peer-unreachable' }]);
+    expect(harness.node.listStalls()).toMatchObject([{ origin: originOf('Ann'), cause: 'peer-unreachable' }]);
   });
 
-  test('a node names discarded history as the cause if it may not skip on the word of a discovered peer', () => {
+  test('in the course mode, a node names discarded history as the cause if it may not skip on the word of a discovered peer', () => {
     const range = { origin: 'Ann', firstId: 5, nextId: 9, publishedAt: undefined };
-    const harness = repeat(new NodeHarness({ settings: { extensions: 1 } }), SECONDS + 1, () => [
+    const harness = repeat(new CourseHarness({ settings: { extensions: 1 } }), SECONDS + 1, () => [
       historyPacket('offer', [range], STANDARD_CAPABILITIES),
     ]);
     expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', peerNextId: 9, cause: 'history-unavailable' }]);
@@ -77,7 +77,7 @@ describe('stalled replication', () => {
         .wait(1_000);
     const origins = harness.node.listStalls().map(({ origin }) => origin);
     expect(origins).toHaveLength(65);
-    expect(origins).toContain('Ann');
+    expect(origins).toContain(originOf('Ann'));
   });
 
   test('the log reports each stall once, limits the warnings per minute, and reports the end of a stall', () => {

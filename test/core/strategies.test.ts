@@ -11,6 +11,7 @@ import { toStrategyRumor } from '../../src/core/dissemination/strategy-context.j
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { IP_UDP_HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
+import { COURSE_MODE, PLAIN_MODE } from '../../src/core/protocol/node-mode.js';
 import {
   Capability,
   LISTED_ORIGINS,
@@ -25,12 +26,13 @@ import {
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { datagramKind } from '../../src/testbed/scenario/external/courses/peerster.js';
 import { encode, encodedSize } from '../../src/wire/codec.js';
+import { withEnvelope, withoutEnvelope } from '../../src/wire/envelope.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
-import { dropsOf, NodeHarness, peers, vector } from './node-harness.js';
+import { CourseHarness, courseVector, dropsOf, NodeHarness, originOf, peers, rumorFrom } from './node-harness.js';
 
 describe('simple broadcast mode', () => {
   const [a, b, c] = peers(3) as [ReturnType<typeof peers>[0], ReturnType<typeof peers>[0], ReturnType<typeof peers>[0]];
-  const simpleHarness = (settings = {}) => new NodeHarness({ simple: true, peers: [a, b, c], settings });
+  const simpleHarness = (settings = {}) => new CourseHarness({ simple: true, peers: [a, b, c], settings });
 
   test('a node in simple broadcast mode sends a published message to all peers, along with its name and address', () => {
     const sent = simpleHarness().publish('hi').takePackets('simple');
@@ -59,13 +61,16 @@ describe('simple broadcast mode', () => {
     const node = simpleHarness({ antiEntropy: 100 });
     node
       .receive(b, rumor('Ann', 1, 'x'))
-      .receive(b, vector('Ann', 5))
+      .receive(b, courseVector('Ann', 5))
       .publish('hi');
     expect(node.wait(10_000).takeStatuses()).toEqual([]);
   });
 
   test("nodes in gossip mode and in simple broadcast mode drop each other's packets with the reason wrong-mode", () => {
-    expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['wrong-mode', 'wrong-mode']);
+    expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), courseVector()))).toEqual([
+      'wrong-mode',
+      'wrong-mode',
+    ]);
     const gossiping = new NodeHarness({ peers: [a] }).receive(a, simple('Ann', '10.0.0.1:9', 'hi'));
     expect(dropsOf(gossiping)).toEqual(['wrong-mode']);
     expect(gossiping.takeSent()).toEqual([]);
@@ -91,9 +96,13 @@ interface Ring {
   readonly nodes: readonly MemoryNode[];
 }
 
-/** Creates a ring with one node per strategy. A node whose strategy is undefined uses rumor mongering. */
-function openRing(strategies: readonly (StrategyFactory | undefined)[], settings: Partial<Settings> = {}): Ring {
-  const network = new MemoryNetwork(1);
+/** Creates a ring with one node per strategy. A node whose strategy is undefined uses the mode's default strategy. */
+function openRing(
+  strategies: readonly (StrategyFactory | undefined)[],
+  settings: Partial<Settings> = {},
+  mode = PLAIN_MODE,
+): Ring {
+  const network = new MemoryNetwork(1, {}, mode);
   const size = strategies.length;
   const nodes = strategies.map((create, index) =>
     network.spawn({
@@ -126,6 +135,7 @@ function spy(): { readonly create: StrategyFactory; readonly views: StrategyCont
   return { create, views, calls };
 }
 
+const originAt = (nodes: readonly MemoryNode[], index: number): string => (nodes[index] as MemoryNode).node.origin;
 const textsOf = ({ nodes }: Ring): readonly (readonly string[])[] => nodes.map((node) => node.texts());
 const sent = ({ nodes }: Ring, kind: 'rumor' | 'strategy_message' | 'status'): number =>
   nodes.reduce((sum, { counters }) => sum + counters.byKind[kind].packetsOut, 0);
@@ -176,8 +186,8 @@ describe('custom strategies', () => {
     counts.set(peer, 7);
     nodes[0]?.publish('hi');
     nodes[0]?.command(() => [
-      first.send(toStrategyRumor(rumor('n0', 1, 'hi')), peer),
-      first.send(toStrategyRumor(rumor('n0', 1, 'hi')), peer),
+      first.send(toStrategyRumor(rumor(originAt(nodes, 0), 1, 'hi')), peer),
+      first.send(toStrategyRumor(rumor(originAt(nodes, 0), 1, 'hi')), peer),
     ]);
     network.run(10);
     expect(calls.map((call) => call.slice(0, 2))).toEqual([
@@ -185,7 +195,11 @@ describe('custom strategies', () => {
       ['n1', 'rumor'],
       ['n1', 'duplicate'],
     ]);
-    expect([counts.get(peer), second.rumor('n0', 1)?.text, second.rumor('n0', 2)]).toEqual([7, 'hi', undefined]);
+    expect([counts.get(peer), second.rumor(originAt(nodes, 0), 1)?.text, second.rumor(originAt(nodes, 0), 2)]).toEqual([
+      7,
+      'hi',
+      undefined,
+    ]);
     nodes[0]?.command((node) => node.removePeer(peer));
     expect([counts.get(peer), calls.at(-1)]).toEqual([0, ['n0', 'removed', peer]]);
   });
@@ -201,13 +215,13 @@ describe('custom strategies', () => {
       run: (act) => act(),
     });
     const harness = new NodeHarness({ peers: [a, b], strategy });
-    const [first, second, last] = [1, 2, LIMITS.reorderWindow + 9].map((id) => rumor('Ann', id, `text ${id}`)) as [
+    const [first, second, last] = [1, 2, LIMITS.reorderWindow + 9].map((id) => rumorFrom('Ann', id, `text ${id}`)) as [
       Rumor,
       Rumor,
       Rumor,
     ];
     harness.receive(a, last, second).receive(b, last).wait(5_000);
-    expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], toStrategyRumor(second)]);
+    expect([harness.log, views[0]?.rumor(originOf('Ann'), 2)]).toEqual([[], toStrategyRumor(second)]);
     harness.receive(b, first, second);
     expect(harness.log).toEqual(['Ann 1 text 1', 'Ann 2 text 2']);
     expect(calls.map(([, ...call]) => call)).toEqual([
@@ -257,7 +271,7 @@ describe('custom strategies', () => {
           seen.push(
             node.peers.length,
             values.get(peer),
-            node.send(toStrategyRumor(rumor('n0', 1, 'hi')), peer),
+            node.send(toStrategyRumor(rumor(originAt(nodes, 0), 1, 'hi')), peer),
             node.sendMessage(BYTES, peer),
           );
         },
@@ -313,7 +327,7 @@ describe('a flooding strategy', () => {
   test.each([false, true])(
     'flooding nodes and mongering nodes in one network do not cause a broadcast storm (extensions: %s)',
     (extensions) => {
-      const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions });
+      const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions }, COURSE_MODE);
       ring.nodes[0]?.publish('hi');
       ring.nodes[4]?.publish('there');
       ring.network.run(10_000);
@@ -384,7 +398,8 @@ describe('messages exchanged between custom strategies', () => {
     const { network, nodes } = openRing([create, undefined]);
     const drops: NodeEvent[] = [];
     for (const node of nodes) node.onEvent = (event) => event.kind === 'dropped' && drops.push(event);
-    for (const { address } of nodes) network.send(encode(message, 'course'), network.peer(9), address);
+    for (const { address } of nodes)
+      network.send(withEnvelope(encode(message, 'course'), network.mode), network.peer(9), address);
     network.run(10);
     expect([calls, drops]).toMatchObject([[], [{ reason }, { reason }]]);
   });
@@ -392,7 +407,7 @@ describe('messages exchanged between custom strategies', () => {
   test('a spoofed message to a custom strategy triggers at most one reply, which never comes from the strategy itself', () => {
     const answer: StrategyFactory = (node) => ({
       onMessage(content, from) {
-        const stored = node.rumor('n0', 1);
+        const stored = node.rumor(originAt(nodes, 0), 1);
         if (stored !== undefined) node.send(stored, from);
         for (let copy = 0; copy < 10; copy++) node.sendMessage(content, from);
       },
@@ -401,8 +416,11 @@ describe('messages exchanged between custom strategies', () => {
     nodes[0]?.publish('x'.repeat(1_000));
     const victim = network.peer(9);
     const received: string[] = [];
-    network.attach(victim, (bytes) => received.push(datagramKind(bytes)));
-    const message = encode(strategyMessage(strategyHash(answer.toString()), BYTES), 'course');
+    network.attach(victim, (bytes) => received.push(datagramKind(withoutEnvelope(bytes))));
+    const message = withEnvelope(
+      encode(strategyMessage(strategyHash(answer.toString()), BYTES), 'course'),
+      network.mode,
+    );
     for (let time = 0; time < 100; time++) {
       network.send(message, victim, nodes[0]?.address as MemoryPeer);
       network.run(10);
@@ -416,7 +434,6 @@ describe('messages exchanged between custom strategies', () => {
     const { create, views } = spy();
     const node = new NodeHarness({
       strategy: strategyFactoryFromFunction(create),
-      settings: { extensions: 1, amplificationLimit: 3 },
     });
     const [strategy] = views as [StrategyContext];
     const victims = peers(1_000).map(({ port }) => `${port}`);

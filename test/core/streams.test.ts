@@ -2,28 +2,19 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
-import {
-  ALL_ORIGINS,
-  type Checkpoint,
-  type CheckpointEntry,
-  MAX_CHECKPOINT_IDS,
-  rumor,
-  STANDARD_CAPABILITIES,
-  status,
-} from '../../src/core/protocol/packet.js';
+import { type Checkpoint, type CheckpointEntry, MAX_CHECKPOINT_IDS, rumor } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { FakeDurableLog } from './fake-durable-log.js';
-import { NodeHarness, peer, vector } from './node-harness.js';
+import { CourseHarness, NodeHarness, originOf, peer, rumorFrom, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
-const EMPTY_VECTOR = status([], ALL_ORIGINS, STANDARD_CAPABILITIES);
 
 function entry(nextId: number, ...ranges: readonly (readonly [number, number])[]): CheckpointEntry {
-  return { origin: 'Ann', nextId, ranges: ranges.map(([from, to]) => ({ from, to })), isRefused: false };
+  return { origin: originOf('Ann'), nextId, ranges: ranges.map(([from, to]) => ({ from, to })), isRefused: false };
 }
 
 function createNode(): NodeHarness {
-  return new NodeHarness({ peers: [a, b], settings: { extensions: true } });
+  return new NodeHarness({ peers: [a, b] });
 }
 
 describe('the receiver of a stream', () => {
@@ -39,7 +30,7 @@ describe('the receiver of a stream', () => {
   }
 
   test('reports the listed IDs that it has neither accepted nor buffered', () => {
-    const node = createNode().receive(a, ...[1, 2, 4, 7].map((id) => rumor('Ann', id, 'x')));
+    const node = createNode().receive(a, ...[1, 2, 4, 7].map((id) => rumorFrom('Ann', id, 'x')));
     expect(ask(node, a, entry(100, [1, 9]))).toEqual(entry(3, [3, 4], [5, 7], [8, 9]));
   });
 
@@ -52,8 +43,8 @@ describe('the receiver of a stream', () => {
 
   test('moves all origins that are read from disk to one neighbor', () => {
     const node = createNode();
-    const isRefused = (from: Peer, origin: string) =>
-      ask(node, from, { ...entry(100), origin, isOnDisk: true })?.isRefused;
+    const isRefused = (from: Peer, name: string) =>
+      ask(node, from, { ...entry(100), origin: originOf(name), isOnDisk: true })?.isRefused;
     expect([isRefused(a, 'Ann'), isRefused(b, 'Bob')]).toEqual([false, false]);
     expect([isRefused(b, 'Ann'), isRefused(a, 'Bob'), isRefused(b, 'Bob')]).toEqual([true, false, true]);
   });
@@ -62,7 +53,7 @@ describe('the receiver of a stream', () => {
     const node = createNode();
     const { ackTimeout } = DEFAULT_SETTINGS;
     ask(node, a, entry(3));
-    ask(node.wait(1.3 * ackTimeout).receive(a, rumor('Ann', 1, 'x')), a, entry(3));
+    ask(node.wait(1.3 * ackTimeout).receive(a, rumorFrom('Ann', 1, 'x')), a, entry(3));
     expect(ask(node.wait(1.3 * ackTimeout), b, entry(3))?.isRefused).toBe(true);
     expect(ask(node.wait(1.5 * ackTimeout), b, entry(3))?.isRefused).toBe(false);
   });
@@ -78,30 +69,37 @@ describe('the receiver of a stream', () => {
   });
 
   test('ignores the probe timeout of an untrusted supplier', () => {
-    const node = new NodeHarness({ peers: [a], settings: { extensions: true, amplificationLimit: 0 } });
+    const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 0 } });
     ask(node, peer(3), entry(100), 10_000);
     expect(ask(node.wait(DEFAULT_SETTINGS.ackTimeout), peer(4), entry(100))?.isRefused).toBe(false);
   });
 
-  test('keeps a rumor that it has reported as received while a long path repairs an earlier rumor', () => {
-    const node = createNode().receive(a, rumor('Ann', 2, 'x'));
-    expect(ask(node, a, entry(3, [1, 3]), 2_000)).toEqual(entry(1, [1, 2]));
-    expect(ask(node.wait(8_000).receive(a, rumor('Ann', 1, 'x')), a, entry(3, [1, 3]), 2_000)).toEqual(entry(3));
-  });
+  describe('in the course mode, whose buffered rumors expire', () => {
+    const createCourseNode = () => new CourseHarness({ peers: [a, b], settings: { extensions: true } });
+    const courseEntry = (...fields: Parameters<typeof entry>) => ({ ...entry(...fields), origin: 'Ann' });
 
-  test.each([
-    { cause: 'its stream has ended', waitMs: 10_000, packets: [] },
-    { cause: 'it has restarted without its data', waitMs: 2_000, packets: [EMPTY_VECTOR] },
-  ])('discards the buffered rumors of a neighbor if $cause', ({ waitMs, packets }) => {
-    const node = createNode().receive(a, rumor('Ann', 2, 'old'));
-    node.receive(b, rumor('Bob', 1, 'x'));
-    ask(node, a, entry(3, [1, 3]), 2_000);
-    node.wait(waitMs).receive(a, ...packets, rumor('Ann', 1, 'new'));
-    expect(node.node.nextId('Ann')).toBe(2);
+    test('keeps a rumor that it has reported as received while a long path repairs an earlier rumor', () => {
+      const node = createCourseNode().receive(a, rumor('Ann', 2, 'x'));
+      expect(ask(node, a, courseEntry(3, [1, 3]), 2_000)).toEqual(courseEntry(1, [1, 2]));
+      expect(ask(node.wait(8_000).receive(a, rumor('Ann', 1, 'x')), a, courseEntry(3, [1, 3]), 2_000)).toEqual(
+        courseEntry(3),
+      );
+    });
+
+    test.each([
+      { cause: 'its stream has ended', waitMs: 10_000, packets: [] },
+      { cause: 'it has restarted without its data', waitMs: 2_000, packets: [vector()] },
+    ])('discards the buffered rumors of a neighbor if $cause', ({ waitMs, packets }) => {
+      const node = createCourseNode().receive(a, rumor('Ann', 2, 'old'));
+      node.receive(b, rumor('Bob', 1, 'x'));
+      ask(node, a, courseEntry(3, [1, 3]), 2_000);
+      node.wait(waitMs).receive(a, ...packets, rumor('Ann', 1, 'new'));
+      expect(node.node.nextId('Ann')).toBe(2);
+    });
   });
 
   test('does not let an untrusted peer exclude a configured peer', () => {
-    const node = new NodeHarness({ peers: [a], settings: { extensions: true, amplificationLimit: 0 } });
+    const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 0 } });
     const untrusted = peer(3);
     expect(ask(node, untrusted, entry(1_000_000))?.isRefused).toBe(false);
     expect(ask(node, a, entry(100))?.isRefused).toBe(false);
@@ -128,9 +126,9 @@ describe('the receiver of a stream', () => {
 describe('the sender of a stream', () => {
   /** Returns a node that has offered 100 rumors of 1 kB to `b`, and the checkpoint with the offer. */
   function offerRumors() {
-    const rumors = Array.from({ length: 100 }, (_, index) => rumor('Ann', index + 1, 'x'.repeat(1_000)));
-    const node = new NodeHarness({ peers: [a], settings: { extensions: true } }).receive(a, ...rumors);
-    const sent = node.clear().receive(b, EMPTY_VECTOR).takeSent();
+    const rumors = Array.from({ length: 100 }, (_, index) => rumorFrom('Ann', index + 1, 'x'.repeat(1_000)));
+    const node = new NodeHarness({ peers: [a] }).receive(a, ...rumors);
+    const sent = node.wait(1_000).meet(b).clear().receive(b, vector()).takeSent();
     return { node, sent, number: lastCheckpointOf(sent).number };
   }
 
@@ -170,7 +168,7 @@ describe('the sender of a stream', () => {
 
   /** Returns a node that has sent 10 rumors of 1 kB to `b` without a stream, and has received no acknowledgment. */
   function sendDirectly(): NodeHarness {
-    const node = new NodeHarness({ name: 'Ann', peers: [b], settings: { extensions: true } }).receive(b, EMPTY_VECTOR);
+    const node = new NodeHarness({ name: 'Ann', peers: [b] }).receive(b, vector());
     return node.publish(...Array.from({ length: 10 }, () => 'x'.repeat(1_000))).clear();
   }
 
@@ -189,7 +187,9 @@ describe('the sender of a stream', () => {
   /** Returns a node that waits for a replica of its 15th message, which does not fit in the window. */
   function awaitQueuedMessage(): NodeHarness {
     const node = sendDirectly().publish(...Array.from({ length: 5 }, () => 'x'.repeat(1_000)));
-    node.run(({ progress }) => progress.requestReplicas({ origin: 'Ann', firstId: 15, lastId: 15, digest: 1 }));
+    node.run(({ progress }) =>
+      progress.requestReplicas({ origin: originOf('Ann'), firstId: 15, lastId: 15, digest: 1 }),
+    );
     return node;
   }
 
@@ -221,11 +221,10 @@ describe('the sender of a stream', () => {
   ])('marks only old history in a durable log as on disk (%o)', ({ count, hasDisk, isOnDisk }) => {
     const node = new NodeHarness({
       peers: [a],
-      settings: { extensions: true },
       ...(hasDisk && { storage: new FakeDurableLog() }),
     });
-    node.receive(a, ...Array.from({ length: count }, (_, index) => rumor('Ann', index + 1, 'x')));
-    const { entries } = lastCheckpointOf(node.clear().receive(b, EMPTY_VECTOR).takeSent());
+    node.receive(a, ...Array.from({ length: count }, (_, index) => rumorFrom('Ann', index + 1, 'x')));
+    const { entries } = lastCheckpointOf(node.wait(1_000).meet(b).clear().receive(b, vector()).takeSent());
     expect(entries.map((each) => each.isOnDisk === true)).toEqual([isOnDisk]);
   });
 
@@ -238,19 +237,19 @@ describe('the sender of a stream', () => {
     const first = sent.find(({ packet }) => packet.kind === 'checkpoint')?.packet as Checkpoint;
     const next = report(node.wait(5).clear(), first.number, entry(7));
     const origins = next.flatMap(({ packet }) => (packet.kind === 'rumor' ? [packet.origin] : []));
-    expect(origins.slice(0, 2)).toEqual(['Me', 'Ann']);
+    expect(origins.slice(0, 2)).toEqual(['Me', 'Ann'].map(originOf));
   });
 
   test('sends no checkpoint for a rumor that a Status acknowledges', () => {
-    const node = new NodeHarness({ peers: [b], settings: { extensions: true } }).receive(b, EMPTY_VECTOR).publish('x');
-    node.receive(b, status(node.node.vector(), ALL_ORIGINS, STANDARD_CAPABILITIES));
+    const node = new NodeHarness({ peers: [b] }).receive(b, vector()).publish('x');
+    node.receive(b, vector('Me', 2));
     expect(node.wait(10_000).takePackets('checkpoint')).toEqual([]);
   });
 
   test('asks again before it acts on a Status that contradicts a report', () => {
     const { node, number } = offerRumors();
     report(node, number, entry(101));
-    const sent = node.wait(50).clear().receive(b, EMPTY_VECTOR).takeSent();
+    const sent = node.wait(50).clear().receive(b, vector()).takeSent();
     expect(idsOf(sent)).toEqual([]);
     expect(idsOf(report(node, lastCheckpointOf(sent).number, entry(1)))).toContain(1);
   });
@@ -260,9 +259,9 @@ describe('the sender of a stream', () => {
     const probes = node.wait(20_000).takePackets('checkpoint');
     report(node, number, entry(101));
     for (const { packet } of probes) node.receive(b, { kind: 'checkpointReport', number: packet.number, entries: [] });
-    node.wait(6_000).receive(a, rumor('Ann', 101, 'x'));
+    node.wait(6_000).receive(a, rumorFrom('Ann', 101, 'x'));
     node.wait(DEFAULT_SETTINGS.ackTimeout / 2).clear();
-    const sent = node.receive(b, { ...vector('Ann', 101), capabilities: STANDARD_CAPABILITIES }).takeSent();
+    const sent = node.receive(b, vector('Ann', 101)).takeSent();
     expect(idsOf(sent)).toEqual([101]);
   });
 

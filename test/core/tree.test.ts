@@ -1,40 +1,28 @@
 // Tests the tree dissemination strategy at a single node (X12 to X17 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
-import {
-  ALL_ORIGINS,
-  Capability,
-  isRumor,
-  type Packet,
-  rumor,
-  status,
-  type TreeEntry,
-  treeStatus,
-} from '../../src/core/protocol/packet.js';
+import { nodeNameOf } from '../../src/core/protocol/epoch.js';
+import { isRumor, type Packet, status, type TreeEntry, treeStatus } from '../../src/core/protocol/packet.js';
 import { decode, encode } from '../../src/wire/codec.js';
-import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
+import { NodeHarness, originOf, peer, peers, rumorFrom, rumorsOf, vector } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
-const TREE_SUPPORT = status([], ALL_ORIGINS, Capability.bundles | Capability.trees);
 
 /** Returns a node that uses the tree strategy and whose neighbors all support trees. */
 function treeNode(...neighbors: readonly Peer[]): NodeHarness {
-  const node = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: neighbors, settings: { extensions: 1 } });
-  for (const neighbor of neighbors) node.receive(neighbor, TREE_SUPPORT);
-  return node.clear();
+  return new NodeHarness({ peers: neighbors });
 }
 
 /** Builds a packet with one tree entry. */
-function treeEntry(origin: string, nextId: number, isWanted = false, age = 0, hops = 0) {
-  return treeStatus([{ origin, nextId, age, isWanted, hops }]);
+function treeEntry(name: string, nextId: number, isWanted = false, age = 0, hops = 0) {
+  return treeStatus([{ origin: originOf(name), nextId, age, isWanted, hops }]);
 }
 
 /** Returns the tree entries that were sent, formatted as `Ann 2 wanted from 1` or `Ann 2 advertised to 1`. */
 function sentEntries(node: NodeHarness): readonly string[] {
   const format = ({ origin, nextId, isWanted }: TreeEntry, to: Peer) =>
-    `${origin} ${nextId} ${isWanted ? 'wanted from' : 'advertised to'} ${to.port}`;
+    `${nodeNameOf(origin)} ${nextId} ${isWanted ? 'wanted from' : 'advertised to'} ${to.port}`;
   return node
     .takeSent()
     .flatMap(({ packet, to }) => (packet.kind === 'tree' ? packet.entries.map((entry) => format(entry, to)) : []));
@@ -65,7 +53,7 @@ describe('the tree strategy', () => {
 
   test("a node sends only one tree control entry if an origin's first rumor arrives while the request for it is still queued", () => {
     const node = treeNode(a).receive(a, treeEntry('Ann', 2));
-    expect(sentEntries(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
+    expect(sentEntries(node.receive(a, rumorFrom('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
   });
 
   test.each([1, 20])(
@@ -74,27 +62,27 @@ describe('the tree strategy', () => {
       const [parent, last] = [peer(99), peer(count)];
       const node = treeNode(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
       const advertisedToLast = () => sentEntries(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
-      node.receive(parent, rumor('Ann', 1, 'x'));
+      node.receive(parent, rumorFrom('Ann', 1, 'x'));
       for (let at = 1; at <= count; at++) node.receive(peer(at), treeEntry('Ann', 2, at < count));
       node.wait(300).clear();
-      for (const id of [2, 3]) node.receive(parent, rumor('Ann', id, 'x')).receive(last, treeEntry('Ann', id + 1));
+      for (const id of [2, 3]) node.receive(parent, rumorFrom('Ann', id, 'x')).receive(last, treeEntry('Ann', id + 1));
       expect(advertisedToLast()).toEqual([]);
-      node.receive(parent, rumor('Ann', 4, 'x')).receive(last, treeEntry('Ann', 5));
-      for (const id of [5, 6]) node.receive(parent, rumor('Ann', id, 'x'));
+      node.receive(parent, rumorFrom('Ann', 4, 'x')).receive(last, treeEntry('Ann', 5));
+      for (const id of [5, 6]) node.receive(parent, rumorFrom('Ann', id, 'x'));
       expect(advertisedToLast()).toEqual([`Ann 7 advertised to ${count}`]);
     },
   );
 
   test('the tree strategy pushes a rumor to subscribed neighbors and advertises it to the others in a delayed batch', () => {
     const node = treeNode(a, b, c)
-      .receive(a, rumor('Ann', 1, 'x'))
+      .receive(a, rumorFrom('Ann', 1, 'x'))
       .wait(1_000);
     node
       .receive(b, treeEntry('Ann', 2, true))
       .receive(c, treeEntry('Ann', 2))
       .wait(1_000)
       .clear();
-    expect(rumorsOf(node.receive(a, rumor('Ann', 2, 'y')).receive(a, rumor('Ann', 3, 'z')))).toEqual([
+    expect(rumorsOf(node.receive(a, rumorFrom('Ann', 2, 'y')).receive(a, rumorFrom('Ann', 3, 'z')))).toEqual([
       'Ann 2 to 2',
       'Ann 3 to 2',
     ]);
@@ -104,7 +92,7 @@ describe('the tree strategy', () => {
   test("a node pushes an origin's first rumor to all neighbors if it is near the origin, and to none if it is far away", () => {
     const node = treeNode(a, b, c);
     const deliverFirst = (origin: string, hops: number) =>
-      rumorsOf(node.clear().receive(a, rumor(origin, 1, 'x'), treeEntry(origin, 2, false, 0, hops)));
+      rumorsOf(node.clear().receive(a, rumorFrom(origin, 1, 'x'), treeEntry(origin, 2, false, 0, hops)));
     for (let known = 0; known < 40; known++) deliverFirst(`x${known}`, 4);
     expect(deliverFirst('Ann', 2)).toEqual(['Ann 1 to 2', 'Ann 1 to 3']);
     expect(deliverFirst('Bob', 6)).toEqual([]);
@@ -112,42 +100,34 @@ describe('the tree strategy', () => {
 
   test('the tree strategy announces a rumor to all 100 neighbors if they may have no other way to receive it', () => {
     const neighbors = peers(100);
-    expect(reachedBy(treeNode(...neighbors).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
+    expect(reachedBy(treeNode(...neighbors).receive(a, rumorFrom('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
   test('the tree strategy announces a rumor to neighbors that are only known to receive rumors from their own subtrees', () => {
     const neighbors = peers(40);
     const node = treeNode(...neighbors);
     for (const each of neighbors)
-      node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), treeEntry(`behind ${each.port}`, 2, false, 0, 2));
+      node.receive(each, rumorFrom(`behind ${each.port}`, 1, 'x'), treeEntry(`behind ${each.port}`, 2, false, 0, 2));
     node.wait(1_000).clear();
-    expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
+    expect(reachedBy(node.receive(a, rumorFrom('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
   test('a node requests a rumor that a neighbor with unknown capabilities advertises', () => {
-    const node = new NodeHarness({
-      strategy: BUILT_IN_STRATEGIES.tree,
-      peers: [a],
-      settings: { extensions: 1 },
-    }).clear();
+    const node = new NodeHarness({ peers: [a], arePeersUnknown: true });
     expect(sentEntries(node.receive(a, treeEntry('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted from 1']);
   });
 
   test('a node subscribes to a neighbor that sends a rumor together with its first tree control entries', () => {
-    const node = new NodeHarness({
-      strategy: BUILT_IN_STRATEGIES.tree,
-      peers: [a],
-      settings: { extensions: 1 },
-    }).clear();
+    const node = new NodeHarness({ peers: [a], arePeersUnknown: true });
     expect(
-      sentEntries(node.receive(a, rumor('Ann', 1, 'x'), treeEntry('Ann', 2, false, 0, 1), TREE_SUPPORT).wait(1_000)),
+      sentEntries(node.receive(a, rumorFrom('Ann', 1, 'x'), treeEntry('Ann', 2, false, 0, 1), vector()).wait(1_000)),
     ).toEqual(['Ann 2 wanted from 1']);
   });
 
   test("a node subscribes to an origin's rumors through the neighbor that delivered a rumor first, not through a slower neighbor", () => {
     const node = treeNode(a, b)
-      .receive(a, rumor('Ann', 1, 'x'))
-      .receive(b, rumor('Ann', 1, 'x'));
+      .receive(a, rumorFrom('Ann', 1, 'x'))
+      .receive(b, rumorFrom('Ann', 1, 'x'));
     expect(sentEntries(node.wait(1_000))).toEqual(
       expect.arrayContaining(['Ann 2 wanted from 1', 'Ann 2 advertised to 2']),
     );
@@ -157,7 +137,7 @@ describe('the tree strategy', () => {
     const neighbors = peers(100);
     const node = treeNode(...neighbors)
       .wait(1_000)
-      .receive(a, rumor('Ann', 1, 'x'))
+      .receive(a, rumorFrom('Ann', 1, 'x'))
       .wait(100)
       .clear();
     for (const { port } of neighbors.slice(1))
@@ -170,7 +150,7 @@ describe('the tree strategy', () => {
     (count) => {
       const node = treeNode(...peers(count))
         .wait(1_000)
-        .receive(a, rumor('Ann', 1, 'x'))
+        .receive(a, rumorFrom('Ann', 1, 'x'))
         .wait(300)
         .clear();
       expect(sentEntries(node.receive(peer(count), treeEntry('Ann', 2, false, 400)).wait(300))).toContain(
@@ -180,9 +160,9 @@ describe('the tree strategy', () => {
   );
 
   test('a node picks a parent that supports the tree strategy even if a neighbor without that support was faster', () => {
-    const node = treeNode(a)
-      .receive(b, status([]), rumor('Ann', 1, 'x'))
-      .receive(a, rumor('Ann', 1, 'x'));
+    const node = treeNode(a, b)
+      .receive(b, status([]), rumorFrom('Ann', 1, 'x'))
+      .receive(a, rumorFrom('Ann', 1, 'x'));
     expect(sentEntries(node.wait(1_000))).toContain('Ann 2 wanted from 1');
   });
 
@@ -194,20 +174,20 @@ describe('the tree strategy', () => {
 
   test('a node requests a lost rumor when a later rumor reveals the gap', () => {
     const node = treeNode(a, b)
-      .receive(a, rumor('Ann', 1, 'x'))
+      .receive(a, rumorFrom('Ann', 1, 'x'))
       .wait(1_000)
       .clear();
-    expect(sentEntries(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
+    expect(sentEntries(node.receive(a, rumorFrom('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
   });
 
   test('a node subscribes to both of two neighbors that take turns delivering rumors first, but to only one under heavy load', () => {
     const deliverAlternately = (every: number) => {
       const node = treeNode(a, b);
-      for (let id = 1; id <= 100; id++) node.receive(id % 2 === 0 ? a : b, rumor('Ann', id, 'x')).wait(every);
+      for (let id = 1; id <= 100; id++) node.receive(id % 2 === 0 ? a : b, rumorFrom('Ann', id, 'x')).wait(every);
       return sentEntries(
         node
           .clear()
-          .receive(a, rumor('Ann', 101, 'x'))
+          .receive(a, rumorFrom('Ann', 101, 'x'))
           .wait(300),
       ).filter((entry) => entry.includes('101 wanted') || entry.includes('102 wanted'));
     };
@@ -217,16 +197,16 @@ describe('the tree strategy', () => {
 
   test('a node under heavy load pushes rumors to its former tree parent once that parent has subscribed to it', () => {
     const node = treeNode(a, b, c);
-    for (let id = 1; id <= 100; id++) node.receive(a, rumor('Ann', id, 'x'));
+    for (let id = 1; id <= 100; id++) node.receive(a, rumorFrom('Ann', id, 'x'));
     node
       .receive(a, treeEntry('Ann', 101))
       .receive(b, treeEntry('Ann', 101, true))
       .receive(c, treeEntry('Ann', 101));
     const wanted = (id: number) => node.takeRumors().flatMap((sent) => (sent.rumor.id === id ? [sent.to] : []));
     node
-      .receive(a, rumor('Ann', 101, 'x'))
+      .receive(a, rumorFrom('Ann', 101, 'x'))
       .receive(a, treeEntry('Ann', 102, true))
-      .receive(c, rumor('Ann', 102, 'x'));
+      .receive(c, rumorFrom('Ann', 102, 'x'));
     expect(wanted(102)).toEqual([a, b]);
   });
 
@@ -234,7 +214,7 @@ describe('the tree strategy', () => {
     const node = treeNode(a, b)
       .publish('x')
       .clear()
-      .receive(a, rumor('Me', 1, 'x'));
+      .receive(a, rumorFrom('Me', 1, 'x'));
     expect(sentEntries(node.wait(1_000))).toEqual(['Me 2 advertised to 1']);
   });
 
@@ -245,27 +225,23 @@ describe('the tree strategy', () => {
 
   test('an origin sends its rumor to all neighbors that have never sent a packet', () => {
     const unknownPeers = peers(12);
-    const node = new NodeHarness({
-      strategy: BUILT_IN_STRATEGIES.tree,
-      peers: unknownPeers,
-      settings: { extensions: 1 },
-    }).clear();
+    const node = new NodeHarness({ peers: unknownPeers, arePeersUnknown: true });
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
   });
 
   test('a peer that does not support the tree strategy receives rumors by mongering and is acknowledged with Status packets', () => {
-    const node = treeNode(a).receive(b, status([])).clear();
+    const node = treeNode(a, b).receive(b, status([])).clear();
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2']);
-    expect(node.receive(b, rumor('Bob', 1, 'x')).takeStatuses()).toMatchObject([{ to: b }]);
+    expect(node.receive(b, rumorFrom('Bob', 1, 'x')).takeStatuses()).toMatchObject([{ to: b }]);
   });
 });
 
 test('tree control entries can still be decoded after an origin has been silent for 100 days', () => {
   const node = treeNode(a)
-    .receive(a, rumor('Ann', 1, 'x'))
+    .receive(a, rumorFrom('Ann', 1, 'x'))
     .wait(100 * 24 * 3_600_000)
     .clear()
-    .receive(a, rumor('Ann', 1, 'x'))
+    .receive(a, rumorFrom('Ann', 1, 'x'))
     .wait(1_000);
   expect(undecodablePackets(node)).toEqual([]);
 });
@@ -278,17 +254,17 @@ describe('a publisher that is a neighbor', () => {
    * has subscribed through it, and otherwise only a tree entry. Returns the neighbors that send the last rumor.
    */
   function findParents(firstParent: Peer, lagMs: number, isLost = (_id: number) => false): readonly Peer[] {
-    const node = treeNode(publisher, relay).receive(firstParent, rumor('Ann', 1, 'x'));
+    const node = treeNode(publisher, relay).receive(firstParent, rumorFrom('Ann', 1, 'x'));
     const parents = new Set([firstParent]);
     const offer = (from: Peer, id: number, hops: number): void => {
-      if (parents.has(from)) node.receive(from, rumor('Ann', id, 'x'));
+      if (parents.has(from)) node.receive(from, rumorFrom('Ann', id, 'x'));
       node.receive(from, treeEntry('Ann', id + 1, false, 0, hops));
     };
     offer(publisher, 1, 1);
     for (let id = 2; id <= 40; id++) {
       offer(relay, id, 2);
       node.wait(lagMs);
-      if (isLost(id)) node.wait(100).receive(relay, rumor('Ann', id, 'x'));
+      if (isLost(id)) node.wait(100).receive(relay, rumorFrom('Ann', id, 'x'));
       else offer(publisher, id, 1);
       for (const { packet, to } of node.wait(500).takeSent())
         if (packet.kind === 'tree') parents[packet.entries[0]?.isWanted ? 'add' : 'delete'](to);
@@ -317,19 +293,19 @@ describe('a publisher that is a neighbor', () => {
 describe('removing a neighbor from a tree', () => {
   test("a removed neighbor stops being the node's tree parent even if it never sent tree control entries", () => {
     const node = treeNode(a, b)
-      .receive(a, rumor('Ann', 1, 'x'))
+      .receive(a, rumorFrom('Ann', 1, 'x'))
       .wait(1_000);
     node.node.removePeer(a);
     node.node.addPeer(a);
     node
-      .receive(a, TREE_SUPPORT)
-      .receive(b, rumor('Ann', 2, 'y'))
+      .receive(a, vector())
+      .receive(b, rumorFrom('Ann', 2, 'y'))
       .wait(1_000);
     expect(sentEntries(node)).toContain('Ann 3 wanted from 2');
   });
 
   test('a node does not request missing rumors from a removed neighbor', () => {
-    const node = treeNode(a, b).receive(a, rumor('Ann', 2, 'y'));
+    const node = treeNode(a, b).receive(a, rumorFrom('Ann', 2, 'y'));
     node.node.removePeer(a);
     const sent = node.clear().wait(5_000).takeSent();
     expect(sent.filter(({ to }) => to === a)).toEqual([]);
@@ -362,15 +338,15 @@ describe('malicious neighbors in a tree', () => {
 
   test('a node queues one tree entry per origin even if a neighbor keeps causing entries to be added and canceled', () => {
     const node = treeNode(a, b)
-      .receive(b, rumor('Ann', 1, 'x'))
+      .receive(b, rumorFrom('Ann', 1, 'x'))
       .clear();
-    for (let round = 1; round < 100; round++) node.receive(a, TREE_SUPPORT, treeEntry('Ann', 2));
-    const sent = sentEntries(node.receive(a, TREE_SUPPORT).wait(1_000));
+    for (let round = 1; round < 100; round++) node.receive(a, vector(), treeEntry('Ann', 2));
+    const sent = sentEntries(node.receive(a, vector()).wait(1_000));
     expect(sent.filter((entry) => entry.endsWith('to 1'))).toEqual(['Ann 2 advertised to 1']);
   });
 
   test('a flood of fake origins does not stop a node from requesting rumors from honest neighbors', () => {
-    const node = treeNode(a, b).receive(b, rumor('Ann', 1, 'x'));
+    const node = treeNode(a, b).receive(b, rumorFrom('Ann', 1, 'x'));
     const fakeEntries = Array.from({ length: 5_000 }, (_, at) => ({
       origin: `x${at}`,
       nextId: 2,
@@ -385,20 +361,20 @@ describe('malicious neighbors in a tree', () => {
   });
 
   test('an extreme hop count from a neighbor does not make outgoing packets undecodable', () => {
-    const node = treeNode(a, b).receive(a, rumor('Ann', 1, 'x'), treeEntry('Ann', 2, false, 0, 2 ** 32 - 1));
+    const node = treeNode(a, b).receive(a, rumorFrom('Ann', 1, 'x'), treeEntry('Ann', 2, false, 0, 2 ** 32 - 1));
     expect(undecodablePackets(node)).toEqual([]);
   });
 
   test("a neighbor that claims to be faster becomes the node's tree parent only after it is the first to deliver a rumor", () => {
-    const node = treeNode(a, b).receive(b, rumor('Ann', 1, 'x'));
+    const node = treeNode(a, b).receive(b, rumorFrom('Ann', 1, 'x'));
     const entries: string[] = [];
     for (let id = 2; id < 12; id++) {
       entries.push(...sentEntries(node.receive(a, treeEntry('Ann', id, false, 500)).wait(500)));
-      node.receive(b, rumor('Ann', id, 'x'));
+      node.receive(b, rumorFrom('Ann', id, 'x'));
     }
     expect(entries).toContain('Ann 2 wanted from 1');
     expect(entries.filter((entry) => entry.endsWith('advertised to 2'))).toEqual([]);
-    node.receive(a, rumor('Ann', 12, 'x')).receive(b, rumor('Ann', 12, 'x'));
+    node.receive(a, rumorFrom('Ann', 12, 'x')).receive(b, rumorFrom('Ann', 12, 'x'));
     expect(sentEntries(node.wait(500))).toEqual(
       expect.arrayContaining(['Ann 13 wanted from 1', 'Ann 13 advertised to 2']),
     );

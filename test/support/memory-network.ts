@@ -1,6 +1,7 @@
 // A minimal deterministic network for protocol tests. `MemoryNetwork` delivers encoded datagrams in virtual time, with
 // optional loss, duplication and reordering. `MemoryNode` connects a real `Endpoint` to that network.
 
+import { BUILT_IN_STRATEGIES, defaultStrategy } from '../../src/core/dissemination/built-in-strategies.js';
 import type { FileSharing } from '../../src/core/files/files.js';
 import type { Node, NodeOptions } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
@@ -252,7 +253,7 @@ export class MemoryNode {
       },
       fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command))),
       toWall: options.toWall,
-      ...(strategy === undefined ? {} : { strategy }),
+      strategy: strategy ?? BUILT_IN_STRATEGIES[defaultStrategy(network.mode)],
     });
   }
 

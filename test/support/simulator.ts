@@ -34,7 +34,7 @@ export interface SimulatorOptions {
 /** The options that select each mode with its default strategy. */
 export const MODE_OPTIONS = {
   default: { mode: PLAIN_MODE, strategyFactory: BUILT_IN_STRATEGIES.tree },
-  course: {},
+  course: { mode: COURSE_MODE },
 } as const;
 export type ModeName = keyof typeof MODE_OPTIONS;
 export const MODE_NAMES = Object.keys(MODE_OPTIONS) as readonly ModeName[];

@@ -27,7 +27,7 @@ import {
 import { type Bundle, decode, encode, encodedSize, unbundle } from '../../src/wire/codec.js';
 import { BundlingQueue, SendQueue, sendBatch } from '../../src/wire/endpoint.js';
 import type { PathLayer } from '../../src/wire/path-layer.js';
-import { NodeHarness, peer } from '../core/node-harness.js';
+import { CourseHarness, peer } from '../core/node-harness.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { fromHex } from './support/hex.js';
 
@@ -186,7 +186,7 @@ test.each([
   'a burst fills whole bundles only on a short path without recent losses (%o)',
   ({ roundTripMs, lossAgeMs, datagrams }) => {
     const member = peer(1);
-    const { node } = new NodeHarness({ peers: [member], settings: { extensions: true } });
+    const { node } = new CourseHarness({ peers: [member], settings: { extensions: true } });
     (node.peers as Peers).link(member, 'Bob', STANDARD_CAPABILITIES);
     const rtt = node.peers.find(member)?.rtt as RoundTripTime;
     rtt.addSample(roundTripMs);

@@ -11,7 +11,7 @@ import { sizeWithEnvelope } from '../../src/wire/envelope.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
 import { pathProbe } from '../../src/wire/message-format.js';
 import { PathLayer } from '../../src/wire/path-layer.js';
-import { NodeHarness, peer } from '../core/node-harness.js';
+import { CourseHarness, peer } from '../core/node-harness.js';
 import { seededBytes } from '../support/bytes.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { textOf } from '../support/messages.js';
@@ -109,7 +109,7 @@ describe('fragments and probes at an endpoint', () => {
     { interval: 100, probeCount: 1 },
     { interval: 500, probeCount: 0 },
   ])('a large packet every $interval ms causes $probeCount probes', ({ interval, probeCount }) => {
-    const harness = new NodeHarness({ peers: [peer(1)], settings: { extensions: true } });
+    const harness = new CourseHarness({ peers: [peer(1)], settings: { extensions: true } });
     harness.receive(peer(1), status([], ALL_ORIGINS, STANDARD_CAPABILITIES));
     const sent: unknown[] = [];
     const paths = new PathLayer(harness.node, (packet) => sent.push(packet));

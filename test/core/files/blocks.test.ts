@@ -8,6 +8,7 @@ import { toHex } from '../../../src/core/hashing/hash.js';
 import { type SearchResult, searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { HashTreeBuilder } from '../../../src/node/storage/blobs/hash-tree-builder.js';
 import { courseMetahash, nativeSha256, seededBytes } from '../../support/bytes.js';
+import { COURSE, DEFAULT } from '../node-harness.js';
 import { forwardedPackets } from './files-harness.js';
 
 const CHUNK_BYTES = 8_192;
@@ -117,17 +118,17 @@ const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[
 
 describe('search results for files above 2 MiB', () => {
   test('search results for large files are forwarded to a neighbor that supports hash trees', () => {
-    expect(forwardedPackets(answer([small], [large]), 1)).toMatchObject([
+    expect(forwardedPackets(answer([small], [large]), DEFAULT)).toMatchObject([
       searchReply('Ann', 'Bob', 8, [small], [large]),
     ]);
   });
 
   test('search results for large files are removed from a reply to a neighbor that does not support hash trees', () => {
-    expect(forwardedPackets(answer([small], [large]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
+    expect(forwardedPackets(answer([small], [large]), COURSE)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
   });
 
   test('a search reply is dropped if all of its results were filtered out, but is forwarded if it arrived empty', () => {
-    expect(forwardedPackets(answer([], [large]), 0)).toEqual([]);
-    expect(forwardedPackets(answer([]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
+    expect(forwardedPackets(answer([], [large]), COURSE)).toEqual([]);
+    expect(forwardedPackets(answer([]), COURSE)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
   });
 });

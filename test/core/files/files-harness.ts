@@ -9,17 +9,14 @@ import {
   type DataRequest,
   dataReply,
   dataRequest,
-  LISTED_ORIGINS,
   type Packet,
-  rumor,
-  status,
 } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { Timers } from '../../../src/core/protocol/timers.js';
 import { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { nativeSha256 } from '../../support/bytes.js';
-import { NodeHarness, peer } from '../node-harness.js';
+import { peer, type TestMode } from '../node-harness.js';
 
 /** Runs one `FileSharing` service with a manual clock, an in-memory disk and routes that the test controls. */
 export class FilesHarness {
@@ -153,15 +150,12 @@ export function transferAll(downloader: FilesHarness, sharer: FilesHarness): voi
     }
 }
 
-/**
- * Returns the packets that a node forwards when it receives `packet` from Ann. The next hop, Bob, announces the given
- * capabilities.
- */
-export function forwardedPackets(packet: Packet, capabilities: number): readonly Packet[] {
+/** Returns the packets that a node forwards to Bob, who runs the same mode, when it receives `packet` from Ann. */
+export function forwardedPackets(packet: Packet, { Harness, rumorFrom, vector }: TestMode): readonly Packet[] {
   const [ann, bob] = [peer(1), peer(2)];
-  const harness = new NodeHarness({ peers: [ann, bob], settings: { extensions: 1 } });
+  const harness = new Harness({ peers: [ann, bob], settings: { extensions: true } });
   harness
-    .receive(bob, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, capabilities))
+    .receive(bob, rumorFrom('Bob', 1, 'hello'), vector('Bob', 2))
     .clear()
     .receive(ann, packet);
   return harness.takeSent().map((sent) => sent.packet);

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { Capability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
+import { type DataBlock, dataReply, dataRequest } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
-import { dropsOf, NodeHarness, peer } from '../node-harness.js';
+import { COURSE, DEFAULT, dropsOf, NodeHarness, peer, rumorFrom } from '../node-harness.js';
 import { FilesHarness, forwardedPackets, transferAll } from './files-harness.js';
 
 const CHUNK_BYTES = 8_192;
@@ -12,7 +12,7 @@ const [ann, bob] = [peer(1), peer(2)];
 
 describe('serving file blocks', () => {
   test('a node without files drops block requests and replies without responding', () => {
-    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).clear();
+    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumorFrom('Bob', 1, 'hello')).clear();
     harness.receive(bob, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
     harness.receive(bob, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
     expect(dropsOf(harness)).toEqual(['not-found', 'unsolicited']);
@@ -20,13 +20,13 @@ describe('serving file blocks', () => {
   });
 
   test('a node decrements the hop limit of forwarded data packets and drops them at 0', () => {
-    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).clear();
+    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumorFrom('Bob', 1, 'hello')).clear();
     for (const hops of [0, 1]) {
       harness.receive(ann, dataRequest('Ann', 'Bob', hops, nativeSha256(seededBytes(1))));
       harness.receive(ann, dataReply('Ann', 'Bob', hops, nativeSha256(seededBytes(1)), seededBytes(1)));
     }
     expect(dropsOf(harness)).toEqual(['hop-limit', 'hop-limit']);
-    expect(harness.takeSent().map(({ packet, to }) => [packet, to === bob])).toEqual([
+    expect(harness.takeSent().map(({ packet, to }) => [packet, to === bob])).toMatchObject([
       [dataRequest('Ann', 'Bob', 0, nativeSha256(seededBytes(1))), true],
       [dataReply('Ann', 'Bob', 0, nativeSha256(seededBytes(1)), seededBytes(1)), true],
     ]);
@@ -90,10 +90,10 @@ describe('serving file blocks', () => {
       data: seededBytes(byte),
     })) as [DataBlock];
     const packet = dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more);
-    expect(forwardedPackets(packet, Capability.bundles)).toMatchObject([
+    expect(forwardedPackets(packet, DEFAULT)).toMatchObject([
       dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more),
     ]);
-    expect(forwardedPackets(packet, 0)).toEqual(
+    expect(forwardedPackets(packet, COURSE)).toEqual(
       [first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)),
     );
   });
@@ -101,10 +101,8 @@ describe('serving file blocks', () => {
   test('a node splits a request for several blocks only if the next hop does not support packet bundling', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
-    expect(forwardedPackets(packet, Capability.bundles)).toMatchObject([
-      dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1)),
-    ]);
-    expect(forwardedPackets(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
+    expect(forwardedPackets(packet, DEFAULT)).toMatchObject([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
+    expect(forwardedPackets(packet, COURSE)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
   test('a node serves blocks to each neighbor no faster than uploadRate allows', () => {

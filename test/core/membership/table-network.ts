@@ -1,6 +1,7 @@
 // A network of member tables in virtual time. The test sets the links, so no overlay hides a fault of the table.
 
 import { acceptRecords } from '../../../src/core/delivery/link/packet-sequence.js';
+import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import type { MembershipContext } from '../../../src/core/membership/link-state.js';
 import { MemberTable } from '../../../src/core/membership/member-table.js';
 import { Node } from '../../../src/core/node.js';
@@ -8,7 +9,7 @@ import { drawEpoch, joinOrigin } from '../../../src/core/protocol/epoch.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import type { LimitName } from '../../../src/core/protocol/limits.js';
 import { type MemberRecord, memberUpdate } from '../../../src/core/protocol/member.js';
-import { COURSE_MODE } from '../../../src/core/protocol/node-mode.js';
+import { PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { type Packet, STANDARD_CAPABILITIES } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -93,14 +94,15 @@ export class TableNetwork {
       table,
       timers,
       carrier: new Node({
-        mode: COURSE_MODE,
+        mode: PLAIN_MODE,
         name,
         address,
-        settings: { ...this.settings, antiEntropy: 0, idRecoveryTimeout: 0 },
+        settings: { ...this.settings, antiEntropy: 0 },
         random: this.random.fork(context.origin),
         secureRandom: 'seeded',
         outbox: { ...context.outbox, wants: () => false },
         simple: false,
+        strategy: BUILT_IN_STRATEGIES.tree,
         peers: [],
         isSelf: () => false,
         now: this.now,

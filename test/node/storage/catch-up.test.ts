@@ -1,8 +1,9 @@
 // Tests the cost of serving a peer from a restored log.
 
 import { expect, test, vi } from 'vitest';
+import { ALL_ORIGINS, status, want } from '../../../src/core/protocol/packet.js';
 import { DiskSegments } from '../../../src/node/storage/log/disk-segments.js';
-import { peer, vector } from '../../core/node-harness.js';
+import { DEFAULT_CAPABILITIES, peer } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
@@ -15,10 +16,11 @@ test('a restarted node decodes each message only a few times while a peer catche
   const { node } = new StorageHarness(disk, { seed: 2, settings: { antiEntropy: 1_000 } });
   const read = vi.spyOn(DiskSegments.prototype, 'read');
   let nextId = 1;
-  for (let round = 0; round < count && nextId <= count; round++) {
-    node.receive(peer(1), vector('Ann', nextId)).wait(10);
-    for (const { rumor } of node.takeRumors()) if (rumor.id === nextId) nextId++;
-  }
+  node.wait(1_000).meet(peer(1));
+  for (let round = 0; round < count && nextId <= count; round++)
+    nextId += node
+      .wait(10)
+      .fetch(peer(1), status([want(first.node.node.origin, nextId)], ALL_ORIGINS, DEFAULT_CAPABILITIES)).length;
   const reads = read.mock.calls.length;
   read.mockRestore();
   expect(nextId).toBe(count + 1);

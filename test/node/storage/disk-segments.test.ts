@@ -3,7 +3,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { describe, expect, test, vi } from 'vitest';
 import { createContent } from '../../../src/core/protocol/content.js';
-import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import type { MessageLog } from '../../../src/core/rumors/log.js';
 import { summarize } from '../../../src/core/rumors/log-entry.js';
@@ -189,7 +188,7 @@ describe('DiskSegments', () => {
   });
 
   test('recognizes the retry of a request in a sealed segment after a restart', () => {
-    const [disk, options] = [new TestLogDisk(), { ...SMALL, mode: clusterMode('c') }];
+    const [disk, options] = [new TestLogDisk(), SMALL];
     const publish = ({ node, storage }: StorageHarness, requestId: string): string => {
       const { rumors, context } = node.node['parts'];
       const cluster = { publishedAt: context.now, requestId, requestIndex: 0, previous: undefined };

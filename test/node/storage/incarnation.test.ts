@@ -1,8 +1,7 @@
-// Tests which messages under a member's own name show that its log was rolled back.
+// Tests which messages under a node's own name show that its log was rolled back.
 
 import { expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { peer } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
@@ -11,10 +10,10 @@ import { StorageHarness } from './storage-harness.js';
 test.each([
   ['keeps', "a predecessor's message", 999],
   ['renews', 'a message that its log has lost', 1_001],
-])('a restarted member %s its incarnation when it receives %s', (outcome, _message, publishedAt) => {
+])('a restarted node %s its incarnation when it receives %s', (outcome, _message, publishedAt) => {
   const disk = new TestLogDisk();
-  const { incarnation } = new StorageHarness(disk, { seed: 1, mode: clusterMode('test'), now: 1_000 }).storage;
-  const ann = new StorageHarness(disk.afterKill(), { seed: 2, mode: clusterMode('test'), now: 2_000 });
+  const { incarnation } = new StorageHarness(disk, { seed: 1, now: 1_000 }).storage;
+  const ann = new StorageHarness(disk.afterKill(), { seed: 2, now: 2_000 });
   const fields = { publishedAt, requestId: '', requestIndex: 0, previous: undefined };
   ann.node.receive(peer(1), rumor(joinOrigin('Ann', '00000000000000aa'), 1, 'old', undefined, fields));
   ann.save();

@@ -1,13 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { DrainReport } from '../../../src/core/broadcast/drain.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { describeRemainingMessages } from '../../../src/node/control/drain-report.js';
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
-import { peer } from '../../core/node-harness.js';
+import { peer, rumorFrom } from '../../core/node-harness.js';
 import { captureAsyncError } from '../../support/capture-error.js';
 import { rumorOrRoute } from '../../support/messages.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -15,12 +14,12 @@ import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
 test.each([
-  ['restores a trusted peer', 0, [peer(1)]],
-  ['does not restore an unvalidated peer', 8, []],
-])('a restarted node %s', (_, amplificationLimit, known) => {
+  ['restores a validated peer', [peer(1)]],
+  ['does not restore an unvalidated peer', []],
+])('a restarted node %s', (_, known) => {
   const disk = new TestLogDisk();
-  const first = new StorageHarness(disk, { seed: 1, settings: { amplificationLimit } });
-  first.node.receive(peer(1), rumor('Bob', 1, 'hello'));
+  const first = new StorageHarness(disk, { seed: 1 });
+  first.node.meet(...known).receive(peer(1), rumorFrom('Bob', 1, 'hello'));
   first.close();
   const second = new StorageHarness(disk, { seed: 2 });
   expect(second.node.node.listPeers().map((each) => each.peer)).toEqual(known);

@@ -1,11 +1,10 @@
-// Tests which previous epoch a restarted member names in its first message if its log is damaged or the epoch has expired.
+// Tests which previous epoch a restarted node names in its first message if its log is damaged or the epoch has expired.
 
 import { describe, expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../../src/core/protocol/node-mode.js';
-import { type MessageRumor, rumor } from '../../../src/core/protocol/packet.js';
+import { type MessageRumor, rumor, status, want } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
-import { peer, vector } from '../../core/node-harness.js';
+import { peer } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
@@ -16,7 +15,7 @@ const epoch = (run: number): string => String(run).repeat(16);
 
 function start(disk: TestLogDisk, run: number): StorageHarness {
   const settings = { originExpiry: EXPIRY_MS };
-  return new StorageHarness(disk, { seed: run, mode: clusterMode('test'), epoch: epoch(run), settings });
+  return new StorageHarness(disk, { seed: run, epoch: epoch(run), settings });
 }
 
 function publishAndStop(ann: StorageHarness, ...texts: string[]): void {
@@ -39,7 +38,7 @@ function damage(disk: TestLogDisk, text: string): void {
 
 describe('the previous epoch', () => {
   test.each([3, 4])(
-    'a member names its last epoch in run %i although the first record of that epoch is damaged',
+    'a node names its last epoch in run %i although the first record of that epoch is damaged',
     (run) => {
       const disk = new TestLogDisk();
       publishAndStop(start(disk, 1), 'old');
@@ -51,7 +50,7 @@ describe('the previous epoch', () => {
     },
   );
 
-  test('a member does not name an earlier epoch that it has fetched from a peer', () => {
+  test('a node does not name an earlier epoch that it has fetched from a peer', () => {
     const disk = new TestLogDisk();
     const ann = start(disk, 2);
     ann.node.publish('own');
@@ -60,12 +59,12 @@ describe('the previous epoch', () => {
     expect(publishFirst(start(disk, 3))).toMatchObject({ epoch: epoch(2), lastId: 2 });
   });
 
-  test('a member names its last epoch after that epoch has expired', () => {
+  test('a node names its last epoch after that epoch has expired', () => {
     const disk = new TestLogDisk();
     publishAndStop(start(disk, 1), 'one', 'two');
     const ann = start(disk, 2);
     // An origin expires only after retention has deleted its messages, which requires that the neighbor has them.
-    ann.node.receive(peer(1), vector(joinOrigin('Ann', epoch(1)), 3));
+    ann.node.meet(peer(1)).receive(peer(1), status([want(joinOrigin('Ann', epoch(1)), 3)]));
     ann.now += 60_000;
     for (let id = 1; id <= 100; id++)
       ann.node.receive(peer(1), rumor(joinOrigin('Bob', epoch(1)), id, 'x'.repeat(1_000), undefined, FIELDS));

@@ -2,11 +2,10 @@
 
 import { expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { readLog, runSteps } from '../../../src/node/storage/log/read-log.js';
-import { peer } from '../../core/node-harness.js';
+import { originOf, peer, rumorFrom } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
@@ -15,14 +14,14 @@ const a = peer(1);
 test('an evicted origin stays evicted after a restart, and continues after another one', () => {
   const disk = new TestLogDisk();
   let ann = new StorageHarness(disk, { seed: 1 });
-  ann.node.receive(a, rumor('Bob', 1, 'x')).run((core) => core.rumors.remove(['Bob']));
+  ann.node.receive(a, rumorFrom('Bob', 1, 'x')).run((core) => core.rumors.remove([originOf('Bob')]));
   ann.close();
   ann = new StorageHarness(disk, { seed: 2 });
-  expect(ann.node.receive(a, rumor('Bob', 1, 'x')).node.vector()).toEqual([]);
-  ann.node.receive(a, rumor('Bob', 2, 'y'));
+  expect(ann.node.receive(a, rumorFrom('Bob', 1, 'x')).node.vector()).toEqual([]);
+  ann.node.receive(a, rumorFrom('Bob', 2, 'y'));
   ann.close();
   ann = new StorageHarness(disk, { seed: 3 });
-  expect(ann.node.node.nextId('Bob')).toBe(3);
+  expect(ann.node.nextId('Bob')).toBe(3);
   expect([...ann.messages.values()]).toEqual(['rumor Bob 1 x', 'rumor Bob 2 y']);
 });
 
@@ -48,7 +47,7 @@ test('the state on disk stays bounded while origins come and go', { tags: ['slow
 
 test('the horizon prevents a second delivery after a restart', () => {
   const disk = new TestLogDisk();
-  const options = { seed: 1, mode: clusterMode('test'), memory: 8 * 8 * 1_600, settings: { originExpiry: 8_000 } };
+  const options = { seed: 1, memory: 8 * 8 * 1_600, settings: { originExpiry: 8_000 } };
   const fields = { publishedAt: VIRTUAL_EPOCH_MS - 60_000, requestId: '', requestIndex: 0, previous: undefined };
   const first = new StorageHarness(disk, options);
   for (let at = 0; at < 20; at++)
@@ -63,7 +62,7 @@ test('the horizon prevents a second delivery after a restart', () => {
 
 test('a restart does not reset the age of an origin', () => {
   const disk = new TestLogDisk();
-  const options = { seed: 1, mode: clusterMode('test'), settings: { originExpiry: 8_000 } };
+  const options = { seed: 1, settings: { originExpiry: 8_000 } };
   const bob = joinOrigin('Bob', '0'.repeat(16));
   const fields = { publishedAt: VIRTUAL_EPOCH_MS - 6_000, requestId: '', requestIndex: 0, previous: undefined };
   const first = new StorageHarness(disk, options);

@@ -1,10 +1,20 @@
 // Tests how a running node handles damaged records, and how its peers get past them.
 
 import { describe, expect, test } from 'vitest';
-import { type Rumor, routeRumor, rumor } from '../../../src/core/protocol/packet.js';
+import { type Rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { repairName, segmentName } from '../../../src/node/storage/log/segment.js';
-import { NodeHarness, peer } from '../../core/node-harness.js';
+import {
+  COURSE,
+  DEFAULT,
+  MODES,
+  type NodeHarness,
+  originOf,
+  peer,
+  routeRumorFrom,
+  rumorFrom,
+  type TestMode,
+} from '../../core/node-harness.js';
 import { textOf } from '../../support/messages.js';
 import { range } from './log/test-log.js';
 import { TestLogDisk } from './log/test-log-disk.js';
@@ -12,12 +22,14 @@ import { StorageHarness } from './storage-harness.js';
 
 const IDS = range(1, 200);
 const TEXTS = IDS.map((id) => `<${id}>`);
-const RUMORS: readonly Rumor[] = IDS.map((id) => rumor('Bob', id, `<${id}>`.padEnd(100)));
+const rumorsOfBob = (mode: TestMode): readonly Rumor[] =>
+  IDS.map((id) => mode.rumorFrom('Bob', id, `<${id}>`.padEnd(100)));
+const RUMORS = rumorsOfBob(DEFAULT);
 
 /** Returns the disk of a stopped node that has Bob's messages in several segments. */
-function fillDisk(rumors = RUMORS): TestLogDisk {
+function fillDisk(rumors = RUMORS, { mode } = DEFAULT): TestLogDisk {
   const disk = new TestLogDisk();
-  const ann = new StorageHarness(disk, { seed: 1 });
+  const ann = new StorageHarness(disk, { seed: 1, mode });
   for (const each of rumors) ann.node.node['parts'].rumors.receive([each], peer(2));
   ann.save();
   ann.close();
@@ -51,17 +63,19 @@ const withGaps = (reason: string, ids: number[]) =>
 class Star {
   readonly ann: StorageHarness;
   private readonly nodes = new Map<Peer, NodeHarness>();
-  private readonly settings;
+  private readonly settings = { antiEntropy: 1_000 };
 
-  constructor(disk: TestLogDisk, extensions = true) {
-    this.settings = { antiEntropy: 1_000, extensions };
-    this.ann = new StorageHarness(disk, { seed: 2, settings: this.settings });
+  constructor(
+    disk: TestLogDisk,
+    private readonly mode = DEFAULT,
+  ) {
+    this.ann = new StorageHarness(disk, { seed: 2, mode: mode.mode, settings: this.settings });
     this.ann.node.node.removePeer(peer(2));
     this.nodes.set(peer(1), this.ann.node);
   }
 
-  add(port: number, rumors = RUMORS): NodeHarness {
-    const node = new NodeHarness({ name: `n${port}`, peers: [peer(1)], settings: this.settings });
+  add(port: number, rumors = rumorsOfBob(this.mode)): NodeHarness {
+    const node = new this.mode.Harness({ name: `n${port}`, peers: [peer(1)], settings: this.settings });
     for (const each of rumors) node.receive(peer(1), each);
     this.nodes.set(peer(port), node.clear());
     this.ann.node.node.addPeer(peer(port));
@@ -118,8 +132,8 @@ describe('a node with a damaged log', () => {
     },
   );
 
-  test.each([true, false])('readers get a gap until a peer with the message returns (extensions: %s)', (extensions) => {
-    const star = new Star(flip(fillDisk(), 5, 9), extensions);
+  test.each(MODES)('readers get a gap until a peer with the message returns ($name mode)', (mode) => {
+    const star = new Star(flip(fillDisk(rumorsOfBob(mode), mode), 5, 9), mode);
     read(star.ann.node);
     star.run(0.2);
     expect(read(star.ann.node)).toEqual(withGaps('damaged', [5, 9]));
@@ -139,7 +153,12 @@ describe('a node with a damaged log', () => {
 
   test('a joiner logs a gap for a message that the rebuilt index of its neighbor cannot place', () => {
     // The route rumor of Dan claims the row of Bob's damaged message.
-    const dan = [rumor('Dan', 1, 'first'), routeRumor('Dan', 2), rumor('Dan', 3, '<0> '), rumor('Dan', 4, 'last')];
+    const dan = [
+      rumorFrom('Dan', 1, 'first'),
+      routeRumorFrom('Dan', 2),
+      rumorFrom('Dan', 3, '<0> '),
+      rumorFrom('Dan', 4, 'last'),
+    ];
     const rumors = [...dan.slice(0, 3), ...RUMORS.slice(0, 2), ...dan.slice(3), ...RUMORS.slice(2)];
     const disk = flip(fillDisk(rumors), 0, 2);
     const index = disk.indexes.files.get(1)?.[0] as Uint8Array;
@@ -147,8 +166,10 @@ describe('a node with a damaged log', () => {
     const star = new Star(disk);
     const joiner = star.add(3, []);
     star.run(15);
-    expect(joiner.takeEvents('gap')).toContainEqual(expect.objectContaining({ origin: 'Bob', firstId: 2, lastId: 2 }));
-    expect(joiner.node.nextId('Bob')).toBe(201);
+    expect(joiner.takeEvents('gap')).toContainEqual(
+      expect.objectContaining({ origin: originOf('Bob'), firstId: 2, lastId: 2 }),
+    );
+    expect(joiner.nextId('Bob')).toBe(201);
   });
 
   test('a joiner receives the messages that were unreadable only for a while', () => {
@@ -168,10 +189,10 @@ describe('a node with a damaged log', () => {
   });
 
   test('a course node receives no route rumor in place of a damaged message of another origin', () => {
-    const star = new Star(flip(fillDisk(), 3), false);
+    const star = new Star(flip(fillDisk(rumorsOfBob(COURSE), COURSE), 3), COURSE);
     const joiner = star.add(3, []);
     star.run(20);
-    expect(joiner.node.nextId('Bob')).toBe(3);
+    expect(joiner.nextId('Bob')).toBe(3);
   });
 
   test('retention deletes a repair file with its segment', () => {
@@ -181,7 +202,7 @@ describe('a node with a damaged log', () => {
     read(star.ann.node);
     star.run(2);
     expect(disk.list()).toContain(repairName(1));
-    for (const id of range(201, 260)) star.ann.node.receive(peer(3), rumor('Bob', id, 'x'.repeat(1_000)));
+    for (const id of range(201, 260)) star.ann.node.receive(peer(3), rumorFrom('Bob', id, 'x'.repeat(1_000)));
     star.run(0.1);
     expect(disk.list()).not.toContain(repairName(1));
   });

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest';
 import { createContent } from '../../../src/core/protocol/content.js';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { clusterMode } from '../../../src/core/protocol/node-mode.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { peer } from '../../core/node-harness.js';
@@ -31,7 +30,7 @@ test.each([
   { tags: ['slow'] },
   ({ content, requestId, raw }) => {
     const disk = new TestLogDisk();
-    const options = { seed: 1, mode: clusterMode('red'), memory: 160_000, settings: { extensions: true } };
+    const options = { seed: 1, memory: 160_000 };
     const first = new StorageHarness(disk, options);
     const origin = joinOrigin('Bob', '1'.repeat(16));
     for (let id = 1; id <= 2_000 && first.node.node.log.oldest < 3; id++) {

@@ -1,6 +1,7 @@
 // Tests that a node serves exactly the route rumors that it has accepted, whatever happens to its log.
 
 import { describe, expect, test } from 'vitest';
+import { COURSE_MODE, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { RumorStore } from '../../../src/core/rumors/rumor-store.js';
@@ -62,15 +63,16 @@ describe('the record of route rumors', () => {
     }
   });
 
-  test.each(seeds(5))(
-    'route rumors survive restarts, crashes, retention and lost indexes (seed %i)',
+  // Only in the course mode is "Ann" the origin of the node itself.
+  test.each(seeds(5).flatMap((seed) => [PLAIN_MODE, COURSE_MODE].map((mode) => ({ seed, mode }))))(
+    'route rumors survive restarts, crashes, retention and lost indexes (seed $seed, $mode.kind mode)',
     { tags: ['slow'] },
-    (seed) => {
+    ({ seed, mode }) => {
       const model = new Model(seed);
       let oldest = 0;
       let disk = new TestLogDisk();
       for (let round = 0; round < 8; round++) {
-        const ann = new StorageHarness(disk, { seed: round, retentionBytes: 40_000 - 3_000 * round });
+        const ann = new StorageHarness(disk, { mode, seed: round, retentionBytes: 40_000 - 3_000 * round });
         const { rumors } = ann.node.node['parts'];
         // After a start, retention keeps the node's unsent messages for a while.
         ann.now += 3_600_000;
@@ -87,16 +89,18 @@ describe('the record of route rumors', () => {
     },
   );
 
-  test('a node keeps the route rumors before its lost IDs, and those that it recovers, across a crash', () => {
+  test('a node in the course mode keeps the route rumors before its lost IDs, and those that it recovers, across a crash', () => {
     const disk = new TestLogDisk();
-    const ann = new StorageHarness(disk, { seed: 1 });
+    const ann = new StorageHarness(disk, { mode: COURSE_MODE, seed: 1 });
     const { rumors } = ann.node.node['parts'];
     rumors.issue([undefined, undefined]);
     rumors.skipOwnIds(8);
     for (const each of [routeRumor('Ann', 4), rumor('Ann', 5, TEXT), routeRumor('Ann', 6)])
       rumors.receive([each], peer(2));
     ann.save();
-    const own = new StorageHarness(disk.afterKill(), { seed: 2 }).node.node['parts'].rumors.find('Ann');
+    const own = new StorageHarness(disk.afterKill(), { mode: COURSE_MODE, seed: 2 }).node.node['parts'].rumors.find(
+      'Ann',
+    );
     expect(range(1, 7).filter((id) => own?.get(id)?.kind === 'routeRumor')).toEqual([1, 2, 4, 6]);
   });
 });

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { toPublicContent } from '../../../src/core/protocol/content.js';
-import { peer, vector } from '../../core/node-harness.js';
+import { originOf, peer, vector } from '../../core/node-harness.js';
 import { rumorOrRoute } from '../../support/messages.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
@@ -16,7 +16,7 @@ const textOf = (origin: string, id: number): string => (id % 7 === 0 ? '' : `mes
 
 function receive(ann: StorageHarness, from: number, through: number): void {
   for (let id = from; id <= through; id++) {
-    for (const origin of ORIGINS) ann.node.receive(peer(1), rumorOrRoute(origin, id, textOf(origin, id)));
+    for (const origin of ORIGINS) ann.node.receive(peer(1), rumorOrRoute(originOf(origin), id, textOf(origin, id)));
     if (id % 10 === 0 || id === through) ann.runTimers();
   }
   ann.runTimers();
@@ -26,15 +26,14 @@ function receive(ann: StorageHarness, from: number, through: number): void {
 function catchUp(ann: StorageHarness, origin: string, from: number): string[] {
   const texts: string[] = [];
   const others = ORIGINS.filter((name) => name !== origin).flatMap((name) => [name, 1_000_000]);
-  ann.node.wait(10_000).clear();
+  ann.node.wait(10_000).meet(peer(2));
   for (let idle = 0; idle < 5; idle++) {
-    ann.node.receive(peer(2), vector(origin, from + texts.length, ...others)).wait(50);
+    for (const sent of ann.node.fetch(peer(2), vector(origin, from + texts.length, ...others))) {
+      texts.push(toPublicContent(sent.content).text);
+      idle = 0;
+    }
+    ann.node.wait(50);
     ann.runTimers();
-    for (const { rumor: sent, to } of ann.node.takeRumors())
-      if (to === peer(2) && sent.origin === origin && sent.id === from + texts.length) {
-        texts.push(toPublicContent(sent.content).text);
-        idle = 0;
-      }
   }
   return texts;
 }
@@ -59,7 +58,7 @@ describe('a node with a disk', () => {
   test('advances the start of the history as retention deletes segments', { tags: ['slow'] }, () => {
     const ann = new StorageHarness(new TestLogDisk(), OPTIONS);
     receive(ann, 1, 1_500);
-    const first = ann.firstRetainedId('Bob');
+    const first = ann.firstRetainedId(originOf('Bob'));
     expect(first).toBeGreaterThan(500);
     expect(first).toBeLessThan(1_200);
     expect(catchUp(ann, 'Bob', first - 1)).toEqual([]);

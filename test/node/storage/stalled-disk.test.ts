@@ -2,11 +2,11 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Node } from '../../../src/core/node.js';
-import { rumor } from '../../../src/core/protocol/packet.js';
+import { LISTED_ORIGINS, status, want } from '../../../src/core/protocol/packet.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import { withBackpressure } from '../../../src/node/control/backpressure.js';
 import type { NodeControl } from '../../../src/node/control/node-control.js';
-import { peer } from '../../core/node-harness.js';
+import { DEFAULT_CAPABILITIES, originOf, peer, rumorFrom } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
@@ -19,7 +19,7 @@ const open = (settings: Partial<Settings> = {}) => new StorageHarness(new TestLo
 /** Delivers Bob's next `count` rumors in order, as far as the node accepts them. The disk does not run. */
 function receive({ node, storage }: StorageHarness, count: number, text: string): void {
   for (let index = 0; index < count; index++) {
-    node.receive(bob, rumor('Bob', node.node.nextId('Bob'), text));
+    node.receive(bob, rumorFrom('Bob', node.nextId('Bob'), text));
     storage.flush();
   }
 }
@@ -36,15 +36,19 @@ describe('a node with a stalled disk', () => {
       receive(ann, limit / LARGE.length + 50, LARGE);
       expect(ann.storage.unsavedBytes).toBeGreaterThan(limit);
       expect(ann.storage.unsavedBytes).toBeLessThan(limit + 2 * LARGE.length);
-      const nextId = ann.node.node.nextId('Bob');
+      const nextId = ann.node.nextId('Bob');
       ann.save();
       receive(ann, 1, LARGE);
-      expect(ann.node.node.nextId('Bob')).toBe(nextId + 1);
+      expect(ann.node.nextId('Bob')).toBe(nextId + 1);
     },
   );
 
   test('keeps unsaved entries beyond the capacity of its log, and frees their memory once they are saved', () => {
-    const ann = open({ maxLogEntries: 10 });
+    const ann = new StorageHarness(new TestLogDisk(), {
+      seed: 1,
+      settings: { maxLogEntries: 10 },
+      retentionBytes: 1e6,
+    });
     receive(ann, 1_100, 'small');
     ann.save();
     expect([...ann.messages.keys()]).toEqual(Array.from({ length: 1_025 }, (_, position) => position));
@@ -97,23 +101,18 @@ describe('a node with a stalled disk', () => {
 
   test('answers its peers without its unsaved IDs instead of queuing the replies', () => {
     const ann = open();
-    ann.node.publish('mine');
+    const { origin } = ann.node
+      .meet(bob)
+      .receive(bob, rumorFrom('Bob', 1, 'x'))
+      .publish('mine').node;
     ann.storage.flush();
     ann.fireTimers();
-    const sent = ann.node
-      .clear()
-      .receive(bob, rumor('Bob', 1, 'x'))
-      .takeSent();
-    expect(sent).toMatchObject([
-      {
-        packet: {
-          kind: 'status',
-          want: [
-            { identifier: 'Ann', nextId: 1 },
-            { identifier: 'Bob', nextId: 2 },
-          ],
-        },
-      },
+    const poll = {
+      kind: 'poll',
+      status: status([want(origin, 1), want(originOf('Bob'), 1)], LISTED_ORIGINS, DEFAULT_CAPABILITIES),
+    } as const;
+    expect(ann.node.clear().receive(bob, poll).takePackets('pollReply')).toMatchObject([
+      { packet: { status: { want: [want(origin, 1), want(originOf('Bob'), 2)] } } },
     ]);
   });
 });

@@ -1,21 +1,23 @@
 // A harness for testing a node's storage on an in-memory disk.
 
 import type { Peer } from '../../../src/core/protocol/context.js';
+import { nodeNameOf } from '../../../src/core/protocol/epoch.js';
 import { memoryLimits } from '../../../src/core/protocol/memory-limits.js';
-import { COURSE_MODE, type NodeMode } from '../../../src/core/protocol/node-mode.js';
+import { type NodeMode, PLAIN_MODE } from '../../../src/core/protocol/node-mode.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
 import { openNodeStorage } from '../../../src/node/storage/open-node-storage.js';
 import type { NodeStorageOptions, StorageHost } from '../../../src/node/storage/storage-host.js';
 import type { SyncMode } from '../../../src/node/sync-mode.js';
-import { NodeHarness, peer } from '../../core/node-harness.js';
+import { CourseHarness, NodeHarness, peer } from '../../core/node-harness.js';
 import { entryAt } from '../../support/messages.js';
 import type { TestLogDisk } from './log/test-log-disk.js';
 
 interface StorageHarnessOptions {
   readonly seed: number;
   readonly mode?: NodeMode;
+  /** The default depends on the seed, so that each run of a node has its own epoch. */
   readonly epoch?: string;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number;
@@ -45,8 +47,8 @@ export class StorageHarness {
     private readonly disk: TestLogDisk,
     {
       seed,
-      mode = COURSE_MODE,
-      epoch,
+      mode = PLAIN_MODE,
+      epoch = seed.toString(16).padStart(16, '0'),
       memory,
       settings,
       sync = 'always',
@@ -90,9 +92,10 @@ export class StorageHarness {
       onSaved() {},
       onFailure: ({ code }) => void this.failures.push(code),
     };
+    const Harness = mode.kind === 'course' ? CourseHarness : NodeHarness;
     this.node = this.storage.attach(
       host,
-      (storage) => new NodeHarness({ name: 'Ann', mode, epoch, storage, memory, settings: { ...settings } }),
+      (storage) => new Harness({ name: 'Ann', mode, epoch, storage, memory, settings: { ...settings } }),
     );
     this.save();
   }
@@ -129,7 +132,7 @@ export class StorageHarness {
     const messages = new Map<number, string>();
     for (let position = log.oldest; position < log.end; position++) {
       const { kind, origin, id, text } = entryAt(log, position);
-      messages.set(position, `${kind} ${origin} ${id} ${text}`);
+      messages.set(position, `${kind} ${nodeNameOf(origin)} ${id} ${text}`);
     }
     return messages;
   }

@@ -3,10 +3,10 @@
 import { describe, expect, test } from 'vitest';
 import type { Node } from '../../../src/core/node.js';
 import { clusterMode } from '../../../src/core/protocol/node-mode.js';
-import { Capability, LISTED_ORIGINS, rumor, status } from '../../../src/core/protocol/packet.js';
+import { Capability, LISTED_ORIGINS, status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
-import { NodeHarness, type NodeHarnessOptions, peer } from '../../core/node-harness.js';
+import { NodeHarness, type NodeHarnessOptions, peer, rumorFrom } from '../../core/node-harness.js';
 
 const SEED = 7;
 const [neighbor, outsider] = [peer(1), peer(2)];
@@ -14,9 +14,8 @@ const SUPPORT = status([], LISTED_ORIGINS, Capability.bundles | Capability.route
 
 /** Returns the secrets and IDs that a node reveals in its first packets. */
 function observe(options: NodeHarnessOptions): Record<string, unknown> {
-  const settings = { extensions: true, amplificationLimit: 3 };
-  const node = new NodeHarness({ seed: SEED, peers: [neighbor], settings, ...options });
-  node.receive(neighbor, SUPPORT, rumor('Ann', 1, 'x'.repeat(1_000))).clear();
+  const node = new NodeHarness({ seed: SEED, peers: [neighbor], ...options });
+  node.receive(neighbor, SUPPORT, rumorFrom('Ann', 1, 'x'.repeat(1_000))).clear();
   const challenge = node
     .receive(outsider, SUPPORT)
     .takeSent()
@@ -24,7 +23,7 @@ function observe(options: NodeHarnessOptions): Record<string, unknown> {
   node.run((core) => core.services.sendPrivate('hello', 'Ann'));
   const message = node.takePackets('private')[0]?.packet;
   const membership = { seeds: ['1'], tags: {}, isSeed: false };
-  const member = new NodeHarness({ seed: SEED, mode: clusterMode('red'), membership, settings, ...options });
+  const member = new NodeHarness({ seed: SEED, mode: clusterMode('red'), membership, ...options });
   const stamp = member.wait(1_000).takePackets('handshake')[0]?.packet.stamp;
   return { challenge, privateId: message?.id, ackId: message?.route?.ackId, origin: member.node.origin, stamp };
 }
@@ -49,8 +48,8 @@ describe('secure randomness', () => {
   });
 
   test('a simulated node derives the same secrets and IDs from the same seed, and others from another seed', () => {
-    const [first, other] = [observe({}), observe({ seed: SEED + 1 })];
-    expect(observe({})).toEqual(first);
+    const [first, other] = [observe({ secureRandom: 'seeded' }), observe({ seed: SEED + 1, secureRandom: 'seeded' })];
+    expect(observe({ secureRandom: 'seeded' })).toEqual(first);
     expect(Object.keys(first).filter((name) => first[name] === other[name])).toEqual([]);
   });
 });

@@ -14,7 +14,7 @@ import {
   treeStatus,
 } from '../../../src/core/protocol/packet.js';
 import { encode } from '../../../src/wire/codec.js';
-import { NodeHarness, peer, vector } from '../../core/node-harness.js';
+import { CourseHarness, courseVector, peer } from '../../core/node-harness.js';
 import { MemoryNetwork } from '../../support/memory-network.js';
 import { datagramsOut } from '../../support/ring.js';
 
@@ -41,7 +41,7 @@ test('a packet with a hop limit of 2³² - 1 is forwarded a bounded number of ti
 
 test('a node forwards only a limited number of blocks from a reply that contains 10,000 empty blocks', () => {
   const empty = { hashValue: new Uint8Array(0), data: new Uint8Array(0) };
-  const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).clear();
+  const node = new CourseHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).clear();
   node.receive(
     b,
     dataReply(
@@ -57,7 +57,7 @@ test('a node forwards only a limited number of blocks from a reply that contains
 });
 
 test('a node caps the budget of a search request before forwarding it', () => {
-  const node = new NodeHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
+  const node = new CourseHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
   expect(node.takeSent()).toMatchObject([{ packet: { budget: LIMITS.searchBudget - 1 }, to: b }]);
 });
 
@@ -65,21 +65,21 @@ test('a node drops simple messages and tree packets that contain a 60,000-byte n
   const name = 'x'.repeat(60_000);
   const entry = { origin: name, nextId: 9, age: 0, isWanted: true, hops: 0 };
   const nodes = [
-    new NodeHarness({ simple: true }).receive(a, simple(name, '', 'x')),
-    new NodeHarness().receive(a, treeStatus([entry])),
+    new CourseHarness({ simple: true }).receive(a, simple(name, '', 'x')),
+    new CourseHarness().receive(a, treeStatus([entry])),
   ];
   for (const node of nodes) expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'bad-name' }]);
 });
 
 test('a node forwards large unknown fields of a route rumor but does not store them', () => {
   const received = routeRumor('A', 1, new Uint8Array(60_000));
-  const node = new NodeHarness({ peers: [a, b] }).receive(a, received);
+  const node = new CourseHarness({ peers: [a, b] }).receive(a, received);
   expect(node.takeRumors()).toEqual([{ rumor: received, to: b }]);
-  expect(node.receive(c, vector()).takeRumors()).toEqual([{ rumor: routeRumor('A', 1), to: c }]);
+  expect(node.receive(c, courseVector()).takeRumors()).toEqual([{ rumor: routeRumor('A', 1), to: c }]);
 });
 
 test('an origin with 5,000 rumors does not starve another origin while a course node catches up', () => {
-  const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
+  const node = new CourseHarness({ peers: [a], settings: { extensions: 1 } });
   for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
   node
     .receive(a, rumor('Ann', 1, 'x'))
@@ -87,7 +87,7 @@ test('an origin with 5,000 rumors does not starve another origin while a course 
     .clear();
   let next = 1;
   for (let hasAnn = false; node.now < 15_000 && !hasAnn; node.wait(10)) {
-    node.receive(c, vector('many', next));
+    node.receive(c, courseVector('many', next));
     const sent = node.takeRumors().filter(({ to }) => to === c);
     hasAnn = sent.some((each) => each.rumor.origin === 'Ann');
     next = Math.max(next, ...sent.map((each) => each.rumor.id + 1));
@@ -100,7 +100,7 @@ test('an origin with 5,000 rumors does not starve another origin while a course 
  * all of Ann's rumors. Returns the elapsed time and the number of rumors that the peer has received from the long origin.
  */
 function catchUpWithAnn(hasNewMessage: boolean): { elapsedMs: number; received: number } {
-  const node = new NodeHarness({ peers: [a, c], settings: { extensions: true } });
+  const node = new CourseHarness({ peers: [a, c], settings: { extensions: true } });
   for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
   node
     .receive(a, rumor('Ann', 1, 'x'))
@@ -112,7 +112,7 @@ function catchUpWithAnn(hasNewMessage: boolean): { elapsedMs: number; received: 
   for (; node.now < start + 10_000 && nextIdOf('Ann') <= (hasNewMessage ? 2 : 1); node.wait(10)) {
     if (hasNewMessage && nextIdOf('many') > 100) node.receive(a, rumor('Ann', 2, 'x'));
     node.receive(c, {
-      ...vector('many', nextIdOf('many'), 'Ann', nextIdOf('Ann')),
+      ...courseVector('many', nextIdOf('many'), 'Ann', nextIdOf('Ann')),
       capabilities: STANDARD_CAPABILITIES,
     });
     for (const { packet } of node.takeSent().filter(({ to }) => to === c))
