@@ -75,8 +75,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'emulated.tree.ratio': { atMost: 550 },
   'emulated.many-rumors.ratio': { atMost: 300 },
   'emulated.small.ratio': { atMost: 120 },
-  'emulated.mongering.heap': { atMost: 5_600 },
-  'emulated.tree.heap': { atMost: 9_000 },
+  'emulated.mongering.heap': { atMost: 5_950 },
+  'emulated.tree.heap': { atMost: 9_350 },
   'emulated.many-rumors.heap': { atMost: 1_950 },
 
   // A server per test makes a suite at least ten times as slow. Keep the margins below that factor.

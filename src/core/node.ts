@@ -85,12 +85,12 @@ export class Node {
   private unicastServices: UnicastServices | undefined;
   private routeDiscovery: RouteDiscovery | undefined;
   private readonly fileHost: NodeOptions['fileHost'];
-  /** The node's view of its cluster, or undefined if membership is disabled. Other nodes do not have the field. */
-  declare readonly membership: Membership | undefined;
-  /** The handover before a graceful stop. A node that has not started to stop does not have the field. */
-  declare private handover: Drain | undefined;
-  /** A node whose host has not called `checkStartup` does not have the field. */
-  declare private startupCheck: StartupCheck | undefined;
+  /** The node's view of its cluster, or undefined if membership is disabled. */
+  readonly membership: Membership | undefined;
+  /** The handover before a graceful stop. Undefined until `drain` is called. */
+  private handover: Drain | undefined;
+  /** Undefined until the host calls `checkStartup`. */
+  private startupCheck: StartupCheck | undefined;
 
   constructor(options: NodeOptions) {
     const { simple, storage, strategy = BUILT_IN_STRATEGIES.mongering } = options;
@@ -111,7 +111,7 @@ export class Node {
     mode.start(storage?.restored, !simple);
     this.simpleMode = simple ? new SimpleMode(parts, options.address) : undefined;
     if (!simple) broadcast.start();
-    if (options.membership !== undefined) this.membership = this.createMembership(options.membership);
+    this.membership = options.membership && this.createMembership(options.membership);
     this.membership?.overlay.rejoin(storage?.restored.members ?? []);
   }
 
@@ -245,7 +245,7 @@ export class Node {
   }
 
   private receiveStrategyMessage(packet: StrategyMessage, from: Peer): DropReason | void {
-    if (this.broadcast.dissemination?.onStrategyMessage?.(packet, from)) return;
+    if (this.broadcast.strategy.onStrategyMessage?.(packet, from)) return;
     // A message with a greeting was sent before its sender learned this node's strategy, so a mismatch is expected.
     if (packet.greeting !== undefined) return;
     return 'wrong-mode';
@@ -258,7 +258,7 @@ export class Node {
   }
 
   private receiveRecordReport(report: Checkpoint, from: Peer): void {
-    this.broadcast.dissemination?.delivery.onCheckpointReport(report, from);
+    this.broadcast.delivery.onCheckpointReport(report, from);
     this.membership?.onReport(from);
   }
 
@@ -596,7 +596,7 @@ export class Node {
 
   /** Whether private messages of any origin are waiting for the window of a link. */
   get hasQueuedPrivateMessages(): boolean {
-    return this.broadcast.dissemination?.delivery.links.hasUnsentMessages === true;
+    return this.broadcast.delivery.links.hasUnsentMessages;
   }
 
   /** Whether all new messages, even private ones, must wait for the disk. A full disk makes them fail instead. */
@@ -621,7 +621,7 @@ export class Node {
 
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   get retransmissionCount(): number {
-    return this.broadcast.dissemination?.delivery.retransmissionCount ?? 0;
+    return this.broadcast.delivery.retransmissionCount;
   }
 
   /** Monotonic time of the next anti-entropy round, in milliseconds, or Infinity if anti-entropy is disabled. */

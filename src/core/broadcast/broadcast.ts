@@ -1,11 +1,11 @@
 // The broadcast protocol of one node: it publishes rumors, dispatches rumors and Status packets to the components that
 // they concern, and keeps those components in step when a peer or an origin is removed.
 //
-// Most components are created on first use, because most nodes of a large emulated network are idle.
+// The constructor creates the components that every rumor passes through. The others are created on first use, because
+// most nodes of a large emulated network never need them.
 
 import { Backlog } from '../delivery/backlog.js';
 import type { NodeComponents } from '../delivery/components.js';
-import type { DeclinedOrigins } from '../delivery/declined-origins.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { ProgressReporter } from '../delivery/progress-reporter.js';
 import { ProgressTracker } from '../delivery/progress-tracker.js';
@@ -31,6 +31,7 @@ import {
   Capability,
   type Checkpoint,
   STANDARD_CAPABILITIES,
+  type Status,
   type StatusContent,
   type StatusPacket,
   statusOf,
@@ -46,8 +47,9 @@ import { challengeIfUnvalidated, respondToStatus } from './status-responder.js';
 
 /** Rumors, acknowledgments and anti-entropy at one node. Only `Node` and its tables should change this state. */
 export class Broadcast {
-  /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
-  dissemination: Dissemination | undefined;
+  readonly strategy: Dissemination;
+  readonly delivery: Delivery;
+  readonly receiver: RumorReceiver;
   antiEntropy: AntiEntropy | undefined;
   progressTracker: ProgressTracker | undefined;
   routeRumors: RouteRumorTimer | undefined;
@@ -55,21 +57,24 @@ export class Broadcast {
   join: Join | undefined;
   /** The catch-ups in progress, oldest first, or undefined if there are none. */
   catchUps: readonly CatchUp[] | undefined;
-  /** Exists once the log has had a hole to repair. The field is only declared, so that it takes no space. */
-  declare holeRepair?: HoleRepair;
-  /** Exists from the first scan on. The field is only declared, so that it takes no space. */
-  declare tombstoneScanner?: TombstoneScanner;
+  /** Exists once the log has had a hole to repair. */
+  holeRepair: HoleRepair | undefined;
+  /** Exists from the first scan on. */
+  tombstoneScanner: TombstoneScanner | undefined;
   private ownBacklog: Backlog | undefined;
   private reporter: ProgressReporter | undefined;
   private historyTracker: History | undefined;
-  private rumorReceiver: RumorReceiver | undefined;
   private vectorReconciliation: Reconciliation | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
     readonly factory: DisseminationFactory,
     private readonly node: { readonly membership: Membership | undefined },
-  ) {}
+  ) {
+    this.strategy = factory.create(parts);
+    this.delivery = this.strategy.delivery;
+    this.receiver = new RumorReceiver(parts, this);
+  }
 
   /** Starts gossiping. The replies to the first Statuses show whether this node's name has been used before. */
   start(): void {
@@ -82,7 +87,7 @@ export class Broadcast {
     this.antiEntropy = new AntiEntropy(this.parts, this);
     for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.count); at++)
       this.antiEntropy.sendVector(peers.at(at));
-    if (this.factory.isEager) this.dissemination = this.factory.create(this.parts);
+    this.strategy.start?.();
     if (settings.routeRumorInterval > 0)
       this.routeRumors = new RouteRumorTimer(context, settings.routeRumorInterval, this);
     this.onSettled();
@@ -102,6 +107,7 @@ export class Broadcast {
     const run = this.parts.mode.issue(contents, request);
     if (run[0].kind === 'rumor') this.backlog.onPublished(run);
     this.historyTracker?.onPublished(run);
+    this.strategy.onTraffic?.();
     this.delivery.onAccepted(run.length);
     this.strategy.onPublished(run);
   }
@@ -121,6 +127,7 @@ export class Broadcast {
 
   /** See `PacketQueues.enqueue`. */
   enqueue(packet: BulkPacket, to: Peer): QueuedPacket | undefined {
+    this.strategy.onTraffic?.();
     return this.delivery.links.enqueue(packet, to);
   }
 
@@ -144,7 +151,7 @@ export class Broadcast {
       if (packet.progress) return this.progressTracker?.onReport(packet.number, packet.progress, from);
       for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
       this.ownBacklog?.onCheckpointReport(packet.entries, from);
-      return this.dissemination?.delivery.onCheckpointReport(packet, from);
+      return this.delivery.onCheckpointReport(packet, from);
     }
     peers.addCapability(from, STANDARD_CAPABILITIES);
     if (peers.isUnvalidated(from)) {
@@ -154,6 +161,7 @@ export class Broadcast {
     if (packet.progress)
       return (this.reporter ??= new ProgressReporter(this.parts)).onQuery(packet.number, packet.progress.origins, from);
     this.parts.mode.recovery?.onCheckpoint(from);
+    this.strategy.onTraffic?.();
     return this.delivery.onCheckpoint(
       packet,
       from,
@@ -168,7 +176,7 @@ export class Broadcast {
     // If the peer has just answered an address challenge, reply to its original Status before marking it as validated.
     // The tree strategy would otherwise assume that recent rumors are already in transit to the peer.
     const deferred = packet.kind === 'challengeResponse' && peers.releaseDeferredStatus(packet.response, from);
-    if (deferred) this.strategy.onStatus(deferred, from);
+    if (deferred) this.passStatus(deferred, from);
     peers.updateFromStatus(received, from);
     respondToStatus(this.parts, packet, from);
     this.join?.onStatus(packet, from);
@@ -182,6 +190,7 @@ export class Broadcast {
   receiveTreeStatus(packet: TreeStatus, from: Peer): void {
     this.parts.stalls?.onReport(packet, from);
     for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
+    this.strategy.onTraffic?.();
     this.strategy.onTreeStatus?.(packet, from);
   }
 
@@ -196,10 +205,15 @@ export class Broadcast {
     if (isReconciling) this.progressTracker?.onFingerprints(from);
     if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
     if (isReconciling) this.catchUps?.[0]?.onMatchingFingerprints(packet.fingerprints, from);
-    if (vector.want.length > 0 || rumors.version > 0) return this.strategy.onStatus(vector, from);
-    // Neither node has any rumors, so there is no need to create the strategy.
+    if (vector.want.length > 0 || rumors.version > 0) return this.passStatus(vector, from);
+    // Neither node has any rumors, so the strategy has nothing to compare.
     peers.markSynced(from);
     if (context.outbox.wants('in-sync')) context.outbox.emit({ kind: 'in-sync', with: from });
+  }
+
+  private passStatus(status: Status, from: Peer): void {
+    this.strategy.onTraffic?.();
+    this.strategy.onStatus(status, from);
   }
 
   /** Keeps this node and a peer informed of the origins that the other one has removed (T10). */
@@ -209,7 +223,7 @@ export class Broadcast {
     if (token) this.onDeclineToken(token, from);
     // The peer has removed nothing, so it may have replaced the node that declined origins at this address.
     else if (packet.kind === 'fingerprints' || (scope.kind === 'all' && want.length === 0))
-      this.declined?.removePeer(from);
+      this.delivery.declined?.removePeer(from);
     else if (scope.kind === 'range' && this.parts.rumors.hasRemovedOrigins) this.history.declineRemoved(want, from);
   }
 
@@ -233,10 +247,10 @@ export class Broadcast {
   endIteration(): void {
     this.parts.mode.endIteration?.();
     this.historyTracker?.release();
-    this.dissemination?.endIteration?.();
+    this.strategy.endIteration?.();
     this.progressTracker?.endIteration();
     this.ownBacklog?.endIteration();
-    this.dissemination?.delivery.endIteration();
+    this.delivery.endIteration();
     this.checkCatchUps();
   }
 
@@ -303,35 +317,19 @@ export class Broadcast {
   /** Called before an origin is evicted or expires, so that its slot can be reused. */
   onOriginRemoved(origin: Origin): void {
     this.progressTracker?.removeOrigin(origin);
-    this.dissemination?.delivery.removeOrigin(origin);
-    this.dissemination?.onOriginRemoved?.(origin);
+    this.delivery.removeOrigin(origin);
+    this.strategy.onOriginRemoved?.(origin);
   }
 
   /** Called when a peer is removed explicitly or evicted from the full peer table. */
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
-    if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
+    if (neighbor !== undefined) this.delivery.removeNeighbor(neighbor);
     this.tombstoneScanner?.removePeer(peer);
-    this.dissemination?.onPeerRemoved?.(peer, neighbor);
+    this.strategy.onPeerRemoved?.(peer, neighbor);
     this.membership?.overlay.onPeerRemoved(peer);
   }
 
   // The components that are created on first use.
-
-  get strategy(): Dissemination {
-    return (this.dissemination ??= this.factory.create(this.parts));
-  }
-
-  get delivery(): Delivery {
-    return this.strategy.delivery;
-  }
-
-  get declined(): DeclinedOrigins | undefined {
-    return this.dissemination?.delivery.declined;
-  }
-
-  get receiver(): RumorReceiver {
-    return (this.rumorReceiver ??= new RumorReceiver(this.parts, this));
-  }
 
   get reconciliation(): Reconciliation {
     return (this.vectorReconciliation ??= new Reconciliation(this.parts, this));

@@ -4,6 +4,7 @@
 // Accepting a run can release later rumors from the reorder buffer.
 
 import type { NodeComponents } from '../delivery/components.js';
+import type { Delivery } from '../delivery/delivery.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { HoleRepair } from '../history/hole-repair.js';
 import type { Peer } from '../protocol/context.js';
@@ -12,7 +13,7 @@ import type { Rumor } from '../protocol/packet.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
 
-/** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
+/** Processes the incoming rumors of one node and owns its routing table. */
 export class RumorReceiver {
   readonly routes: RoutingTable;
 
@@ -20,16 +21,17 @@ export class RumorReceiver {
     private readonly parts: NodeComponents,
     private readonly node: RumorReceiverHost,
   ) {
-    this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings, node);
+    this.routes = new RoutingTable(parts, node);
   }
 
   /** Processes a run from a peer. Returns the reason if the run is dropped. */
   receive(run: RumorRun, from: Peer): DropReason | void {
     const rumor = run[0];
     const { mode, rumors, stalls } = this.parts;
+    this.node.strategy.onTraffic?.();
     const reason = rumors.screen(rumor, from);
     if (reason === undefined) return mode.intercept(rumor, from) ? undefined : this.handle(run, from);
-    this.node.strategy.delivery.acknowledge(rumor, from, false);
+    this.node.delivery.acknowledge(rumor, from, false);
     if (reason === 'origins-full') stalls?.onDropped(rumor, reason);
     return reason;
   }
@@ -54,7 +56,7 @@ export class RumorReceiver {
     }
     this.ignore(rumor, from);
     if (result === 'collision') mode.onReceived(run, from, true);
-    if (result === 'recovered') return this.node.strategy.delivery.offerToAll(rumor, from);
+    if (result === 'recovered') return this.node.delivery.offerToAll(rumor, from);
     if (result === 'known' || result === 'buffered') return;
     stalls?.onDropped(rumor, result);
     context.outbox.emit({ kind: 'dropped', reason: result, from, bytes: 0 });
@@ -89,17 +91,17 @@ export class RumorReceiver {
   }
 
   private disseminate(run: RumorRun, from: Peer): void {
-    const { strategy } = this.node;
-    strategy.delivery.onAccepted(run.length);
+    const { delivery, strategy } = this.node;
+    delivery.onAccepted(run.length);
     strategy.onNew(run, from);
   }
 
   private disseminateReplacement(rumor: Rumor, from: Peer): void {
-    const { strategy } = this.node;
-    strategy.delivery.onAccepted(1);
+    const { delivery, strategy } = this.node;
+    delivery.onAccepted(1);
     if (strategy.onReplaced !== undefined) return strategy.onReplaced(rumor, from);
-    strategy.delivery.acknowledge(rumor, from, true);
-    strategy.delivery.sendToAll(rumor, from);
+    delivery.acknowledge(rumor, from, true);
+    delivery.sendToAll(rumor, from);
   }
 }
 
@@ -107,5 +109,6 @@ export class RumorReceiver {
 interface RumorReceiverHost {
   readonly membership: MemberGraph | undefined;
   readonly strategy: Dissemination;
-  readonly holeRepair?: HoleRepair;
+  readonly delivery: Delivery;
+  readonly holeRepair: HoleRepair | undefined;
 }

@@ -34,7 +34,6 @@ import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
-import type { DeclinedOrigins } from './declined-origins.js';
 import type { Delivery } from './delivery.js';
 import { RENEWAL_AGE_MS, ReplicaTracker } from './replica-tracker.js';
 import { challengeStatusFor } from './statuses.js';
@@ -68,7 +67,6 @@ export interface ReplicaRequest extends ProgressWatch {
 /** The parts of the node that the tracker uses. */
 interface ProgressHost {
   readonly delivery: Delivery;
-  readonly declined: DeclinedOrigins | undefined;
   readonly strategy: { onStatus(status: Status, from: Peer): void };
 }
 
@@ -165,7 +163,8 @@ export class ProgressTracker implements Timer {
   }
 
   private receivedBy(neighbor: Neighbor, origin: Origin): ReceivedRange {
-    if (this.node.declined?.covers(neighbor.peer, origin)) return { from: 1, to: origin.nextId, isExplicit: true };
+    if (this.node.delivery.declined?.covers(neighbor.peer, origin))
+      return { from: 1, to: origin.nextId, isExplicit: true };
     const range = neighbor.progress?.received.get(origin) ?? NO_PROGRESS;
     return range.isExplicit || !neighbor.supports(Capability.gaps) ? range : NO_PROGRESS;
   }

@@ -8,6 +8,7 @@
 // left. A large version vector is compared by fingerprints instead (reconciliation.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
+import type { Delivery } from '../delivery/delivery.js';
 import { fullStatusFor } from '../delivery/statuses.js';
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
@@ -40,15 +41,15 @@ export class AntiEntropy implements Timer {
     const { antiEntropy, antiEntropyJitter } = this.parts.settings;
     const wait = antiEntropy * (1 + antiEntropyJitter * (2 * this.parts.context.random.fraction() - 1));
     this.parts.context.timers.arm(this, now + Math.ceil(wait));
-    const { dissemination } = this.node;
+    const { delivery, strategy } = this.node;
     // This is the only periodic timer that most nodes have, so it also discards idle state.
-    dissemination?.prune?.();
-    dissemination?.delivery.prune();
+    strategy.prune?.();
+    delivery.prune();
     // A peer that has stopped responding gets an additional Status, so that it catches up quickly when it returns.
-    const silentPeer = dissemination?.delivery.findSilentPeer();
+    const silentPeer = delivery.findSilentPeer();
     // Skip the exchange if the strategy has already sent the vector in this period, unless lost messages need repair.
     const canSkip =
-      this.node.holeRepair?.isActive !== true && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
+      this.node.holeRepair?.isActive !== true && strategy.hasSentVectorSince?.(now - antiEntropy) === true;
     if (canSkip) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
     const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;
     if (silentPeer !== undefined && silentPeer !== peer) this.sendVector(silentPeer);
@@ -104,10 +105,10 @@ export class AntiEntropy implements Timer {
 
 /** The parts of `Broadcast` that anti-entropy uses. */
 interface AntiEntropyHost {
-  /** The dissemination strategy, or undefined if the node has not needed it yet. */
-  readonly dissemination: Dissemination | undefined;
+  readonly strategy: Dissemination;
+  readonly delivery: Delivery;
   readonly reconciliation: Reconciliation;
-  readonly holeRepair?: { readonly isActive: boolean; createRewoundStatus(peer: Peer): Status | undefined };
+  readonly holeRepair: { readonly isActive: boolean; createRewoundStatus(peer: Peer): Status | undefined } | undefined;
   /** Undefined if membership is disabled. */
   readonly membership: object | undefined;
 }

@@ -18,11 +18,8 @@ export interface DisseminationFactory {
   readonly name?: string;
   /** The `Capability` bits that a node with this strategy announces in addition to the standard ones. */
   readonly capabilities?: number;
-  /**
-   * Whether the strategy is created when the node starts. By default, it is created on first use, because most nodes of
-   * a large network are idle.
-   */
-  readonly isEager?: boolean;
+  /** Whether the strategy is a custom strategy, which may look up and choose its neighbors if the host allows it. */
+  readonly isCustom?: boolean;
   /**
    * Whether the strategy receives rumors in arrival order. By default, it receives the rumors of each origin in ID
    * order.
@@ -33,7 +30,10 @@ export interface DisseminationFactory {
    * uses the strategy.
    */
   readonly isSimple?: boolean;
-  /** Creates the strategy for one node. `record` is called with each metric value that a custom strategy reports. */
+  /**
+   * Creates the strategy for one node. The tables in `parts` must not be read before `Dissemination.start`.
+   * `record` is called with each metric value that a custom strategy reports.
+   */
   readonly create: (parts: NodeComponents, record?: MetricRecorder) => Dissemination;
 }
 

@@ -35,20 +35,26 @@ interface CustomStrategyOptions {
 class CustomStrategy implements Dissemination {
   readonly delivery: Delivery;
   private readonly messages: StrategyMessages;
-  private readonly node: StrategyContextView;
+  /** `start` sets this field and the next one, because a custom strategy may send packets while it is created. */
+  private node: StrategyContextView | undefined;
   private strategy: Strategy = {};
 
   constructor(
     private readonly parts: NodeComponents,
     private readonly options: CustomStrategyOptions,
-    record?: MetricRecorder,
+    private readonly record?: MetricRecorder,
   ) {
     this.delivery = new Delivery(parts, {});
-    const { create, hash, parameters, run } = options;
-    this.messages = new StrategyMessages(parts, hash);
+    this.messages = new StrategyMessages(parts, options.hash);
+  }
+
+  start(): void {
+    const { parts, messages, record } = this;
+    const { create, parameters, run } = this.options;
     const sendRumor = (rumor: Rumor, to: Peer): boolean => this.send(rumor, to);
-    this.node = new StrategyContextView(parts, { parameters, messages: this.messages, sendRumor, run, record });
-    run(() => (this.strategy = create(this.node)));
+    const node = new StrategyContextView(parts, { parameters, messages, sendRumor, run, record });
+    this.node = node;
+    run(() => (this.strategy = create(node)));
   }
 
   onPublished(run: RumorRun): void {
@@ -67,7 +73,7 @@ class CustomStrategy implements Dissemination {
 
   onKnown(rumor: Rumor, from: Peer): void {
     this.delivery.acknowledge(rumor, from, false);
-    const isStored = this.node.rumor(rumor.origin, rumor.id) !== undefined;
+    const isStored = this.node?.rumor(rumor.origin, rumor.id) !== undefined;
     if (isStored) this.options.run(() => this.strategy.onDuplicate?.(toStrategyRumor(rumor), from));
   }
 
@@ -88,7 +94,7 @@ class CustomStrategy implements Dissemination {
 
   onPeerRemoved(peer: Peer): void {
     this.messages.removePeer(peer);
-    this.node.removePeer(peer);
+    this.node?.removePeer(peer);
     this.options.run(() => this.strategy.onPeerRemoved?.(peer));
   }
 
@@ -117,7 +123,7 @@ export function customStrategyFactory(options: CustomStrategyOptions): Dissemina
   const { hash, takesAnyOrder = false } = options;
   return {
     capabilities: strategyCapabilityBits(hash),
-    isEager: true,
+    isCustom: true,
     takesAnyOrder,
     create: (parts, record) => new CustomStrategy(parts, options, record),
   };

@@ -39,7 +39,7 @@ export class Reconciliation {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly node: { readonly declined: DeclinedOrigins | undefined },
+    private readonly node: { readonly delivery: { readonly declined: DeclinedOrigins | undefined } },
   ) {
     this.fingerprinter = new VectorFingerprinter(parts.rumors);
   }
@@ -79,7 +79,7 @@ export class Reconciliation {
 
   /** Leaves the origins that a peer has removed out of the following fingerprints. */
   private excludeDeclined(peer: Peer): void {
-    const { declined } = this.node;
+    const { declined } = this.node.delivery;
     this.fingerprinter.exclude(declined?.hasToken(peer) ? (origin) => declined.covers(peer, origin) : undefined);
   }
 

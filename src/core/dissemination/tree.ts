@@ -64,8 +64,8 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly announcements: Announcements;
   /** Created when a rumor is first found to be missing. */
   private missingRumors: MissingRumors | undefined;
-  private readonly random: Random;
-  private readonly firstRumors: FirstRumors;
+  private random: Random | undefined;
+  private readonly firstRumors = new FirstRumors();
   private readonly losses = new LossEstimate();
   /** Total length of the neighbors' `subscriptions` arrays, not counting the first element of each. */
   private subscriptionCount = 0;
@@ -85,8 +85,16 @@ export class Tree implements Dissemination, StatusPolicy {
   constructor(private readonly parts: NodeComponents) {
     this.delivery = new Delivery(parts, this);
     this.announcements = new Announcements(parts, this);
-    this.random = parts.context.random.fork('tree');
-    this.firstRumors = new FirstRumors(this.random);
+  }
+
+  /** Forks the tree's generator. A fork depends on its moment, so moving it would change every seeded run. */
+  onTraffic(): void {
+    this.random ??= this.parts.context.random.fork('tree');
+  }
+
+  private get generator(): Random {
+    this.onTraffic();
+    return this.random as Random;
   }
 
   // Receiving and forwarding rumors.
@@ -152,7 +160,7 @@ export class Tree implements Dissemination, StatusPolicy {
     const { validated } = peers;
     const origin = rumors.find(run[0].origin);
     if (origin === undefined) return;
-    const first = validated.length > MAX_ADVERTISED_PEERS ? this.random.below(validated.length) : 0;
+    const first = validated.length > MAX_ADVERTISED_PEERS ? this.generator.below(validated.length) : 0;
     let advertised = 0;
     // Unvalidated peers cannot join trees, so they are served by mongering.
     let needsMongering = peers.count > validated.length;
@@ -182,7 +190,10 @@ export class Tree implements Dissemination, StatusPolicy {
     if (subscription !== undefined || isOwn) return subscription ?? true;
     const branch = this.branchOf(origin);
     const neighbors = Math.max(1, this.parts.peers.count - 1);
-    return !branch.isChosen(link.peer) && this.firstRumors.shouldSend(branch.hops, neighbors, 1 + this.extraParents);
+    return (
+      !branch.isChosen(link.peer) &&
+      this.firstRumors.shouldSend(this.generator, branch.hops, neighbors, 1 + this.extraParents)
+    );
   }
 
   /** Sends a run. A neighbor that has stated no preference is also told its distance from the origin. */

@@ -590,8 +590,8 @@ export class History implements Timer {
 /** The parts of `Broadcast` that `History` uses. */
 interface HistoryHost {
   readonly delivery: Delivery;
-  readonly holeRepair?: HoleRepair;
-  readonly tombstoneScanner?: TombstoneScanner;
+  readonly holeRepair: HoleRepair | undefined;
+  readonly tombstoneScanner: TombstoneScanner | undefined;
   readonly membership: Membership | undefined;
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }

@@ -43,9 +43,13 @@ function hasNoEpoch(origin: string): boolean {
   return epochOf(origin) === '';
 }
 
-/** The rules of a node in the course mode. Constants are getters, so that they take no space in large simulations. */
+/** The rules of a node in the course mode. */
 export class CourseMode implements Mode {
   readonly kind = 'course';
+  readonly mayRecoverOwnRumors = true;
+  readonly needsPublicationTimes = false;
+  readonly assumedCapabilities = 0;
+  readonly prefersFingerprint = false;
   /** Undefined once the node knows which IDs it has used. */
   recovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds. */
@@ -69,10 +73,6 @@ export class CourseMode implements Mode {
   }
 
   // Recovering IDs.
-
-  get mayRecoverOwnRumors(): boolean {
-    return true;
-  }
 
   issue(contents: readonly (Content | undefined)[]): RumorRun {
     const run = this.parts.rumors.issue(contents);
@@ -158,18 +158,6 @@ export class CourseMode implements Mode {
   }
 
   // The absence of epochs and extensions.
-
-  get assumedCapabilities(): number {
-    return 0;
-  }
-
-  get needsPublicationTimes(): boolean {
-    return false;
-  }
-
-  get prefersFingerprint(): boolean {
-    return false;
-  }
 
   checkContent(content: Content): void {
     checkPlainText(content);

@@ -47,18 +47,15 @@ export class Neighbor {
   respondedAt = 0;
   /** Rate of the peer's unsolicited Statuses, in the encoding of reachability.ts. */
   statusRate = 0;
-  /**
-   * The round-trip estimate of a link that has queued traffic. A member's estimate outlives its `Link`. The field is
-   * only declared, so that it takes no space.
-   */
-  declare rtt?: RoundTripTime | undefined;
-  /** The probe timeout and the time of the peer's last checkpoint. The field is only declared, so that it takes no space. */
-  declare stream?: { readonly probeTimeout: number; readonly at: number } | undefined;
+  /** The round-trip estimate of a link that has queued traffic. A member's estimate outlives its `Link`. */
+  rtt: RoundTripTime | undefined;
+  /** The probe timeout and the time of the peer's last checkpoint. */
+  stream: { readonly probeTimeout: number; readonly at: number } | undefined;
   tree: TreeLink | undefined;
-  /** Exists once this node tracks the peer's progress. The field is only declared, so that it takes no space. */
-  declare progress?: Progress | undefined;
-  /** Exists once the peer has sent a numbered packet. The field is only declared, so that it takes no space. */
-  declare received?: ReceivedPackets;
+  /** Exists once this node tracks the peer's progress. */
+  progress: Progress | undefined;
+  /** Exists once the peer has sent a numbered packet. */
+  received: ReceivedPackets | undefined;
   private flags = 0;
 
   constructor(readonly peer: Peer) {}

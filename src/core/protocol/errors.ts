@@ -60,7 +60,7 @@ export class PeersterError extends Error {
   /** Machine-readable error details, for example the oldest offset that is still in the log. */
   readonly metadata: Readonly<Record<string, string>>;
   /** The limit that the operation exceeded, if any. The API server logs and counts the failure under this name. */
-  declare readonly limitName?: LimitName;
+  readonly limitName?: LimitName;
 
   constructor(code: ErrorCode, message: string, metadata: Readonly<Record<string, string>> = {}) {
     super(message);

@@ -26,18 +26,14 @@ export class MessageLog {
   durable: DurableLog | undefined;
   /** Position below which the tail has released its entries. It is the start of a log without a disk. */
   private releasedEnd = 0;
-  /**
-   * If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. The
-   * field is only declared, so that it takes no space in other logs.
-   */
-  declare evicted?: LogEntry[];
-  /** Set together with `durable`. The field is only declared, so that it takes no space in other logs. */
-  declare private gate?: AppendListener;
-  /** This field and the next two are only declared, so that they take no space in an emulated node. */
-  declare segments?: LogSegments;
+  /** If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. */
+  evicted: LogEntry[] | undefined;
+  /** Set together with `durable`. */
+  private gate: AppendListener | undefined;
+  segments: LogSegments | undefined;
   /** The same object as `segments` if the log has no disk. */
-  declare private volatile?: VolatileSegments;
-  declare private deleted?: DeletedKeys;
+  private volatile: VolatileSegments | undefined;
+  private deleted: DeletedKeys | undefined;
   private tail: (LogEntry | undefined)[] = [];
   /** Position of `tail[0]`. The slots of deleted entries stay in the array until they make up half of it. */
   private firstPosition = 0;

@@ -42,8 +42,8 @@ export class Origin {
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
-  /** Like `holes`, but may still include deleted IDs. The field is only declared, so that it takes no space. */
-  declare private knownHoles?: Holes | undefined;
+  /** Like `holes`, but may still include deleted IDs. */
+  private knownHoles: Holes | undefined;
   /**
    * Whether this node sends empty rumors in place of its own messages that were lost from the log. This starts once the
    * node has published messages with higher IDs. Peers accept rumors in ID order, so a peer that is missing a lost
@@ -52,8 +52,8 @@ export class Origin {
   sendsPlaceholders = false;
   /** Whether the newest rumor is older than `originExpiry` (see origin-expiry.ts). */
   isSilent = false;
-  /** The runs of route rumors that end at a hole or were restored. Only declared, so that it takes no space. */
-  declare private earlierRoutes?: readonly IdRange[];
+  /** The runs of route rumors that end at a hole or were restored. */
+  private earlierRoutes: readonly IdRange[] | undefined;
   /** Undefined if the log has segments, which index the messages. */
   private messages: MessageIndex | undefined;
   /** The newest rumor, if it is a route rumor with fields that `routeRumor` could not recreate. */

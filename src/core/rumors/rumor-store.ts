@@ -48,6 +48,7 @@ import { Tombstones } from './tombstones.js';
 
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
 export class RumorStore {
+  readonly log: MessageLog;
   /** The origins in order of first appearance. Callers must not modify or retain the array, which may be replaced. */
   origins: Origin[] = [];
   /** The slots of removed origins, which new origins reuse. */
@@ -59,7 +60,6 @@ export class RumorStore {
   /** A counter that increases whenever the version vector changes. */
   version = 0;
   private reorderBuffer: ReorderBuffer | undefined;
-  private messageLog: MessageLog | undefined;
   private sortedCache: readonly Origin[] | undefined;
   /** Number of origins that were first learned from a discovered peer. */
   countByDiscoveredPeers = 0;
@@ -75,7 +75,9 @@ export class RumorStore {
     readonly spreadsOutOfOrder: boolean,
     private readonly listener: OriginListener,
     private readonly policy: OriginPolicy,
-  ) {}
+  ) {
+    this.log = new MessageLog(limits.logEntries, limits.logBytes, this);
+  }
 
   find(name: string): Origin | undefined {
     if (this.byName !== undefined) return this.byName.get(name);
@@ -93,11 +95,6 @@ export class RumorStore {
     const { origins, sortedCache = [] } = this;
     if (sortedCache.length === origins.length) return sortedCache;
     return (this.sortedCache = merge(sortedCache, origins.slice(sortedCache.length).sort(byName)));
-  }
-
-  get log(): MessageLog {
-    this.messageLog ??= new MessageLog(this.limits.logEntries, this.limits.logBytes, this);
-    return this.messageLog;
   }
 
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */

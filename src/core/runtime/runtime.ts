@@ -86,8 +86,8 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   readonly name: string;
   now: number;
   readonly random: Random;
-  /** The host's secure source. Emulated nodes do not have the field, which keeps large networks small. */
-  declare private readonly secureSource: SecureRandom | undefined;
+  /** The host's secure source, or undefined in a simulation. */
+  private readonly secureSource: SecureRandom | undefined;
   readonly settings: Settings;
   /** `open` sets this field and the next three. */
   mode!: Mode;
@@ -110,7 +110,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.now = this.startedAt = options.now;
     this.toWall = options.toWall ?? toVirtualWall;
     this.random = options.random;
-    if (options.secureRandom !== 'seeded') this.secureSource = options.secureRandom;
+    this.secureSource = options.secureRandom === 'seeded' ? undefined : options.secureRandom;
     this.host = options.outbox;
     this.settings = options.settings;
     this.capabilitiesOf = options.capabilitiesOf;

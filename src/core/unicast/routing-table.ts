@@ -79,6 +79,14 @@ export interface Route {
   readonly id: number;
 }
 
+/** The components of a node that its routing table reads. */
+interface RoutingComponents {
+  readonly context: Context;
+  readonly settings: Settings;
+  readonly rumors: RoutingEntries;
+  readonly peers: NeighborSet;
+}
+
 /** Maps node names to the neighbor through which each node is reached. */
 export class RoutingTable {
   private returnRoutes: ReturnRoutes | undefined;
@@ -86,16 +94,13 @@ export class RoutingTable {
   private discovered: Map<string, DiscoveredRoute> | undefined;
 
   constructor(
-    private readonly context: Context,
-    private readonly entries: RoutingEntries,
-    private readonly neighbors: NeighborSet,
-    private readonly settings: Settings,
+    private readonly parts: RoutingComponents,
     private readonly node: { readonly membership: MemberGraph | undefined },
   ) {}
 
   /** Initial hop limit of this node's packets. With membership, it covers a path through all live members. */
   get hopLimit(): number {
-    return Math.max(this.settings.hopLimit, Math.min(this.node.membership?.count('alive') ?? 0, LIMITS.hops));
+    return Math.max(this.parts.settings.hopLimit, Math.min(this.node.membership?.count('alive') ?? 0, LIMITS.hops));
   }
 
   /** Returns the state of a member, or undefined if the destination is not a member or membership is disabled. */
@@ -113,7 +118,7 @@ export class RoutingTable {
    * the future would block the genuine route.
    */
   learn(rumor: Rumor, from: Peer): void {
-    const entry = this.entries.find(rumor.origin);
+    const entry = this.parts.rumors.find(rumor.origin);
     if (entry !== undefined) this.put(entry, rumor, from, 2 * rumor.id);
   }
 
@@ -131,15 +136,15 @@ export class RoutingTable {
    * back. Does nothing if a rumor has already established a route.
    */
   learnReturnRoute(origin: string, from: Peer): void {
-    if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
-    this.returnRoutes ??= new ReturnRoutes(this.neighbors);
-    this.returnRoutes.learn(origin, from, this.context.now);
+    if (origin === this.parts.context.name || this.nextHopByRumor(origin) !== undefined) return;
+    this.returnRoutes ??= new ReturnRoutes(this.parts.peers);
+    this.returnRoutes.learn(origin, from, this.parts.context.now);
   }
 
   /** Records the first hop and the ID of a path that route repair has discovered. */
   learnDiscovered(destination: string, nextHop: Peer, path: number): void {
     this.discovered ??= new Map();
-    setBounded(this.discovered, destination, { nextHop, path, foundAt: this.context.now }, LIMITS.routePaths);
+    setBounded(this.discovered, destination, { nextHop, path, foundAt: this.parts.context.now }, LIMITS.routePaths);
   }
 
   forgetDiscovered(destination: string): void {
@@ -149,11 +154,12 @@ export class RoutingTable {
   /** Returns the ID of the discovered path that starts at `nextHop(destination)`, or 0 if there is none. */
   pathTo(destination: string): number {
     const route = this.discovered?.get(destination);
-    if (route === undefined || !this.neighbors.has(route.nextHop)) return 0;
+    if (route === undefined || !this.parts.peers.has(route.nextHop)) return 0;
     const member = this.node.membership?.find(destination);
     if (member === undefined) return route.path;
     // The member graph reflects any change within the detection time.
-    const isRecent = this.context.now - route.foundAt <= this.settings.linkTimeout + this.settings.failureDelay;
+    const isRecent =
+      this.parts.context.now - route.foundAt <= this.parts.settings.linkTimeout + this.parts.settings.failureDelay;
     return isRecent && route.foundAt >= member.changedAt ? route.path : 0;
   }
 
@@ -163,7 +169,7 @@ export class RoutingTable {
     // Routes from rumors go stale whenever members change neighbors, and could form loops with the graph's routes.
     if (this.memberStateOf(destination) !== undefined) return this.node.membership?.nextHopTo(destination);
     const learned = this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
-    return learned && this.neighbors.currentAddress(learned);
+    return learned && this.parts.peers.currentAddress(learned);
   }
 
   /**
@@ -183,9 +189,9 @@ export class RoutingTable {
     const routes: Route[] = [];
     const isByRumor = (name: string) =>
       this.memberStateOf(name) === undefined && this.pathTo(name) === 0 && this.nextHopByRumor(name) !== undefined;
-    for (const entry of this.entries.origins) {
+    for (const entry of this.parts.rumors.origins) {
       const name = nodeNameOf(entry.name);
-      if (this.entries.findLatest(name) === entry && isByRumor(name))
+      if (this.parts.rumors.findLatest(name) === entry && isByRumor(name))
         routes.push({ destination: name, nextHop: this.nextHop(name) as Peer, id: Math.ceil(entry.freshness / 2) });
     }
     for (const destination of new Set([
@@ -204,19 +210,20 @@ export class RoutingTable {
   }
 
   private nextHopByRumor(destination: string): Peer | undefined {
-    const nextHop = this.entries.findLatest(destination)?.nextHop;
-    return nextHop !== undefined && this.neighbors.has(nextHop) ? nextHop : undefined;
+    const nextHop = this.parts.rumors.findLatest(destination)?.nextHop;
+    return nextHop !== undefined && this.parts.peers.has(nextHop) ? nextHop : undefined;
   }
 
   private put(entry: RoutingEntry, rumor: Rumor, from: Peer, freshness: number): void {
     if (freshness <= entry.freshness) return;
     const destination = nodeNameOf(entry.name);
-    if (destination === this.context.name) return;
+    if (destination === this.parts.context.name) return;
     entry.nextHop = from;
     entry.freshness = freshness;
-    if (this.entries.findLatest(destination) !== entry) return;
+    if (this.parts.rumors.findLatest(destination) !== entry) return;
     this.forgetDiscovered(destination);
-    if (this.context.outbox.wants('route')) this.context.outbox.emit({ kind: 'route', rumor, nextHop: from });
+    if (this.parts.context.outbox.wants('route'))
+      this.parts.context.outbox.emit({ kind: 'route', rumor, nextHop: from });
   }
 }
 

@@ -5,7 +5,7 @@ import { invalidSetting } from '../../core/protocol/errors.js';
  * Minimum heap space that each emulated node needs in a run with a single rumor. With less space, the process spends
  * most of its time in garbage collection. See docs/studies/benchmarks.md for the measurements.
  */
-export const MIN_NODE_BYTES = 4_000;
+export const MIN_NODE_BYTES = 4_400;
 
 /**
  * Throws INVALID_SETTING if the emulated nodes would nearly fill the heap. Such a run would be slow and might run out

@@ -108,8 +108,8 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'an unresponsive neighbor is removed',
     'dissemination/anti-entropy.ts',
-    'const silentPeer = dissemination?.delivery.findSilentPeer();',
-    'const silentPeer = dissemination?.delivery.findSilentPeer();\n    if (silentPeer !== undefined && shouldMutate()) this.parts.peers.remove(silentPeer);',
+    'const silentPeer = delivery.findSilentPeer();',
+    'const silentPeer = delivery.findSilentPeer();\n    if (silentPeer !== undefined && shouldMutate()) this.parts.peers.remove(silentPeer);',
   ),
   coreMutant(
     'anti-entropy stops after its first round',

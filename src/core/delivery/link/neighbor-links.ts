@@ -23,8 +23,7 @@ export class NeighborLinks implements LinkHost, Timer {
   /** Undefined while no link is open. */
   private links: Map<Peer, Link> | undefined;
   private woken: Set<{ flush(): void }> | undefined;
-  /** The field is only declared, so that it takes no space in a node that queues nothing. */
-  declare private sequencePool?: SequencePool;
+  private sequencePool: SequencePool | undefined;
   private catchUpPacer: Pacer | undefined;
   private redundantPacer: Pacer | undefined;
 

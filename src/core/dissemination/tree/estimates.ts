@@ -15,8 +15,6 @@ export class FirstRumors {
   private readonly counts: number[] = [];
   private total = 0;
 
-  constructor(private readonly random: Random) {}
-
   /** Records the distance to a new origin, in hops. */
   addOrigin(hops: number): void {
     this.counts[hops] = (this.counts[hops] ?? 0) + 1;
@@ -30,11 +28,11 @@ export class FirstRumors {
    * @param neighbors Number of candidate neighbors.
    * @param copies Number of copies that each node needs, which is greater than 1 on lossy links.
    */
-  shouldSend(hops: number, neighbors: number, copies: number): boolean {
-    if (hops === 0) return this.random.chance(1 / neighbors);
+  shouldSend(random: Random, hops: number, neighbors: number, copies: number): boolean {
+    if (hops === 0) return random.chance(1 / neighbors);
     const fraction =
       (this.fractionBeyond(hops) * copies - LOW_MISSING_FRACTION) / (HIGH_MISSING_FRACTION - LOW_MISSING_FRACTION);
-    return this.random.chance(Math.min(1, fraction) * Math.min(1, MAX_FIRST_RUMOR_FAN_OUT / neighbors));
+    return random.chance(Math.min(1, fraction) * Math.min(1, MAX_FIRST_RUMOR_FAN_OUT / neighbors));
   }
 
   /**

@@ -265,8 +265,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       isSelf: this.isCurrent,
       outbox: this,
       fileHost: this.openFileDisk,
-      capabilitiesOf: strategy.isEager === true ? this.capabilitiesOf : undefined,
-      connections: strategy.isEager === true || membership !== undefined ? this.connectionsOf(index) : undefined,
+      capabilitiesOf: strategy.isCustom === true ? this.capabilitiesOf : undefined,
+      connections: strategy.isCustom === true || membership !== undefined ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
     if (isMonitored) node.counters ??= new PacketCounters();
